@@ -4,7 +4,7 @@
  */
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
-import type { Departures } from "../preflight/departures.ts";
+import type { Departures } from "../preflight/list-of-masters/departures.ts";
 import type { RememberedHosts } from "./known-host.ts";
 
 export interface LearntFacts {

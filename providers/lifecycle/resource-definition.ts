@@ -6,7 +6,7 @@ import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, RemovalPlan, World } from "../change/world.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import type { PartBrief } from "../pages/outline.ts";
-import type { Departures } from "../preflight/departures.ts";
+import type { Departures } from "../preflight/list-of-masters/departures.ts";
 import type { Settings } from "../settings.ts";
 
 /** A resource's inputs: one map keyed by host name, and whatever else it declares; `retired` and `files` are added by check. */

@@ -4,7 +4,7 @@ import type { LearntFacts } from "../change/learnt.ts";
 import type { Change } from "../change/world.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
-import { type Departures, noDepartures } from "../preflight/departures.ts";
+import { type Departures, noDepartures } from "../preflight/list-of-masters/departures.ts";
 import type { Settings } from "../settings.ts";
 import {
   addressesOfInput,
@@ -14,7 +14,7 @@ import {
   undeclaredSince,
   withoutHosts,
 } from "./change-from-inputs.ts";
-import type { Inputs, ResourceKind, Outputs } from "./resource-definition.ts";
+import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
 
 /** The change that a check asks for, and who leaves by it: the chain's first judges that, the others are told. */

@@ -1,18 +1,20 @@
 /** What a drain of the leaving hosts would meet: bare pods, local data, the budgets that would block it, and Jobs that count what has ended. */
-import { type PreflightCheck, type Judgement, hostNamesIn } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import {
   budgetInWords,
+  firstFew,
   isCountedByJob,
   isEvictable,
   isFinished,
   namespacedName,
   rehearseDrain,
-  firstFew,
 } from "../node-drain/drain-rehearsal.ts";
-import { nodeStandingInWords, nodeStanding } from "../node-drain/plan.ts";
+import { nodeStanding, nodeStandingInWords } from "../node-drain/plan.ts";
+import { type StoredVolume, isStoragePod } from "../node-drain/stored-volumes.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
+import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
 /** Nothing is judged of a Node without pods to move or to delete; a host that is gone is not drained, and its bare pods are lost all the same. */
@@ -173,3 +175,84 @@ function leftByEarlierRun(name: string, world: World, change: Change): string {
   const isTouched = standing.unschedulable || standing.out.some((one) => one in world.balancers);
   return isTouched ? `. Until then ${name} stays as it is: ${nodeStandingInWords(standing)}` : "";
 }
+
+/**
+ * The node service is what ends a static pod when its manifest goes, and what tells the cluster that an evicted pod has ended. Without it the removal would stop half-way.
+ */
+export const checkNodeServices: PreflightCheck = (world, change) => ({
+  refusals: hostNamesIn(change.leaves).flatMap((name) => {
+    const facts = world.hosts[name];
+    if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
+    const runs = facts.listeners.length > 0;
+    return runs
+      ? [
+          new Refusal(
+            "node-service-stopped",
+            `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``,
+            { about: name },
+          ),
+        ]
+      : [];
+  }),
+});
+
+/** Judged while the Node is there: afterwards it is done. */
+export const checkStoredVolumes: PreflightCheck = (world, change) => {
+  const { cluster, volumes = [] } = world;
+  if (!isReachable(cluster)) return {};
+  const found = hostNamesIn(change.leaves).flatMap((name): Partial<Judgement>[] => {
+    if (!cluster.nodes.some((node) => node.name === name) || isAcceptedGone(name, world, change)) return [];
+    const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
+    if ("unknown" in volumes)
+      return [
+        {
+          passing: [
+            new Refusal(
+              "volumes-unanswered",
+              `which volumes lie on ${name} could not be asked (${volumes.unknown}); make \`oc get persistentvolumes\` work first`,
+              { about: name },
+            ),
+          ],
+        },
+      ];
+    const here = volumes.filter(({ host }) => host === name);
+    if (servers.length === 0 && here.length === 0) return [];
+    const risk = `lost-replicas:${name}`;
+    const seen = [
+      ...(servers.length > 0 ? [`it runs storage that no drain moves (${firstFew(servers.map(namespacedName))})`] : []),
+      ...volumesInWords(
+        "the only copy of",
+        here.filter(({ only }) => only),
+      ),
+      ...volumesInWords(
+        "perhaps a replica of",
+        here.filter(({ only }) => !only),
+      ),
+    ].join(", ");
+    return change.settings.acknowledge.includes(risk)
+      ? [{ notes: [`${name} takes its share of the cluster's storage with it: ${seen}`] }]
+      : [
+          {
+            refusals: [
+              new Refusal(
+                "replicas-stored",
+                `${name} stores data of the cluster: ${seen}. Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`${risk}\``,
+                { about: name, risks: [risk] },
+              ),
+            ],
+          },
+        ];
+  });
+  return {
+    refusals: found.flatMap((one) => one.refusals ?? []),
+    passing: found.flatMap((one) => one.passing ?? []),
+    notes: found.flatMap((one) => one.notes ?? []),
+  };
+};
+
+const volumesInWords = (what: string, volumes: readonly StoredVolume[]): string[] =>
+  volumes.length === 0
+    ? []
+    : [
+        `it has ${what} ${volumes.length === 1 ? "the volume" : `${volumes.length} volumes:`} ${firstFew(volumes.map(({ name, claim }) => escapeControls(claim === "" ? name : `${name} (${claim})`)))}`,
+      ];

@@ -1,9 +1,11 @@
 /** Who the hosts were at the last `up`: the machine ids of masters and load balancers, the masters' etcd members and Nodes. */
-import type { RememberedHosts, RememberedHost } from "../change/known-host.ts";
-import { memberOfHost, stayingEtcd } from "../change/members.ts";
+import type { RememberedHost, RememberedHosts } from "../change/known-host.ts";
+import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
-import { type HostAddresses, typedEntries, isReachable } from "../openshift/host/facts.ts";
-import { allWithRole, withRole, hasRole } from "../openshift/host/roles.ts";
+import type { ClusterNode } from "../openshift/cluster/facts.ts";
+import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { type HostAddresses, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
 
 export type { RememberedHosts, RememberedHost };
@@ -147,3 +149,33 @@ export function identitiesToKeep(
 /** A master that the last `up` did not have: what is known under its name is of one that left. */
 export const isNewMaster = (name: string, { stays }: Change, before: HostAddresses | undefined): boolean =>
   before !== undefined && hasRole(stays, name, "master") && !(name in before);
+
+/** What the cluster has of a host that may leave. */
+export interface ClusterTrace {
+  /** Ids of the members of etcd that fit it. */
+  readonly members: readonly string[];
+  readonly node: ClusterNode | undefined;
+  /** Its API is among the addresses of the kubernetes service. */
+  readonly serves: boolean;
+}
+
+export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
+  const { cluster } = world;
+  const list = stayingEtcd(world, change)?.etcd.members ?? [];
+  const address = canonicalAddress(change.leaves[name]?.address ?? name);
+  return {
+    members: membersFitting(name, change, list).map(({ id }) => id),
+    node: isReachable(cluster) ? cluster.nodes.find((one) => one.name === name) : undefined,
+    serves: isReachable(cluster) && cluster.endpoints.addresses.some((one) => canonicalAddress(one) === address),
+  };
+}
+
+/** Nobody could say what the cluster has: that is refused elsewhere, or waited for. */
+export const isTraceUnknown = (world: World, change: Change): boolean =>
+  !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
+
+/** How a machine id that was told differs from the known one; undefined: it does not. */
+export const differingMachine = (id: string, known: string | undefined): string | undefined =>
+  known !== undefined && /^[0-9a-f]+$/.test(id) && id !== known
+    ? `its machine id is ${id}, and was ${known}`
+    : undefined;

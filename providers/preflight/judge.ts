@@ -10,42 +10,36 @@
  * - refused unless acknowledged by name: another machine or member than before of a host that stays, fewer than three masters, an even number, a leaving host that is gone, bare pods, local data, storage that runs on a leaving host, a pool of one server
  * Work that an interrupted run has already done is no reason to refuse.
  */
-import { type PreflightCheck, type Judgement, hostNamesIn } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
 import { etcdHealth } from "../etcd-membership/health.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
-import { escapeControls } from "../text/quote.ts";
-import { Refusal, withoutDoubles } from "../text/refusal.ts";
-import { checkAdoption, checkNodeNames } from "./adoption.ts";
-import { checkEarlyAcceptance, checkChangedHosts } from "./changed-hosts.ts";
-import { checkClocks } from "./clocks.ts";
-import { refuseTakenFromDeclared } from "./departures.ts";
-import { checkDrains } from "./drain.ts";
-import {
-  checkLoadBalancers,
-  checkCommandPorts,
-  checkNodes,
-  checkBackupRoom,
-  checkEdits,
-  checkEtcdEndpoints,
-} from "./edit-targets.ts";
+import { withoutDoubles } from "../text/refusal.ts";
+import { checkBackupRoom } from "./backups-and-room.ts";
+import { checkAuthorities } from "./certificate-authorities.ts";
+import { checkDrains, checkNodeServices, checkStoredVolumes } from "./drain.ts";
+import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "./etcd/members.ts";
+import { checkQuorum } from "./etcd/quorum.ts";
 import type { RememberedHosts } from "./host-identities.ts";
 import { checkInventory } from "./inventory.ts";
-import { checkLeavingHosts, checkAuthorities, checkNodeServices } from "./leaving-hosts.ts";
-import { refuseAskingInVain, checkLeftovers } from "./leftovers.ts";
-import { checkLoneServers } from "./lone-servers.ts";
-import { checkListChange, refuseEtcdElsewhere, checkStayingHosts, checkMembers, checkQuorum } from "./quorum.ts";
-import { checkStoredVolumes } from "./stored-volumes.ts";
-import { checkUndeclaredMasters } from "./undeclared-masters.ts";
-import { checkGoneHosts, checkControllersLease } from "./unreachable-hosts.ts";
-import { checkWaitingRestarts } from "./waiting-restarts.ts";
+import { checkAdoption, checkNodeNames } from "./list-of-masters/adoption.ts";
+import { checkListChange } from "./list-of-masters/changed-list.ts";
+import { refuseTakenFromDeclared } from "./list-of-masters/departures.ts";
+import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
+import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
+import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
+import { checkEdits, checkNodes } from "./other-files.ts";
+import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
+import { checkClocks } from "./reaching-the-hosts/clocks.ts";
+import { checkLeavingHosts, checkStayingHosts, refuseCommonSilence } from "./reaching-the-hosts/unreachable.ts";
 import {
   refuseAmbiguousNodes,
   refuseMixedUpAddresses,
   refuseUnknownAddresses,
   refuseWrongAddresses,
-} from "./wrong-addresses.ts";
+} from "./reaching-the-hosts/wrong-addresses.ts";
+import { checkLeftovers, refuseAskingInVain } from "./who-still-asks-a-leaving-master.ts";
 
 /**
  * @param before the masters of the last `up`; undefined when the cluster is adopted
@@ -143,20 +137,4 @@ function runCheck(name: string, check: () => Partial<Judgement>): Partial<Judgem
       },
     );
   }
-}
-
-/** One cause keeps all of them silent: the key, the link, this machine. Whatever else could be said follows from it. */
-function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
-  const hosts = [
-    ...hostNamesIn(withRole(change.stays, "master")).map((name) => world.hosts[name]),
-    ...Object.values(world.balancers),
-  ];
-  const causes = new Set(hosts.map((facts) => (facts === undefined || isReachable(facts) ? "" : facts.unreachable)));
-  const [cause = ""] = causes;
-  return hosts.length < 2 || causes.size > 1 || cause === ""
-    ? undefined
-    : new Refusal(
-        "nobody-answers",
-        `none of the ${hosts.length} hosts that stay can be reached: ${escapeControls(cause)}`,
-      );
 }

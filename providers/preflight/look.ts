@@ -9,7 +9,7 @@ import { askHost } from "../remote/host/ask.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { readJournalScript } from "../remote/record/journal-script.ts";
 import { readEntry } from "../remote/record/read.ts";
-import { undeclaredToVisit } from "./undeclared/verdicts.ts";
+import { undeclaredToVisit } from "./list-of-masters/undeclared/verdicts.ts";
 
 /** The part `undeclared` of the world; nothing where every master is declared. Never throws. */
 export async function lookAtUndeclared(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {

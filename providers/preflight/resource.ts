@@ -4,11 +4,11 @@
  */
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { refuseDeclaredAgain } from "./declared-again.ts";
-import { judgeDepartures, noDepartures } from "./departures.ts";
 import { type LastUp, identitiesInState, identitiesToKeep } from "./host-identities.ts";
 import { judgeChange } from "./judge.ts";
-import { halfRetiredHosts } from "./undeclared/verdicts.ts";
+import { refuseDeclaredAgain } from "./list-of-masters/changed-list.ts";
+import { judgeDepartures, noDepartures } from "./list-of-masters/departures.ts";
+import { halfRetiredHosts } from "./list-of-masters/undeclared/verdicts.ts";
 
 /** @param before its masters, without those who have left for good */
 const lastUpIn = (olds: Inputs, before: HostAddresses | undefined): LastUp => ({

@@ -1,31 +1,31 @@
 /** FlannelNetwork where nodes fail: the real resource on a session whose hosts do what they are told in a world of facts. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { Interruption } from "../../providers/lifecycle/interruption.ts";
-import { RunPages } from "../../providers/lifecycle/telling.ts";
-import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
-import type { Session } from "../../providers/lifecycle/session.ts";
-import type { Change, World } from "../../providers/change/world.ts";
 import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.ts";
+import type { Change, World } from "../../providers/change/world.ts";
 import { planFlannel } from "../../providers/flannel-network/plan.ts";
 import { flannelNetwork } from "../../providers/flannel-network/resource.ts";
+import { Interruption } from "../../providers/lifecycle/interruption.ts";
+import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
+import type { Session } from "../../providers/lifecycle/session.ts";
+import { RunPages } from "../../providers/lifecycle/telling.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { nodeFacts } from "../../providers/openshift/master/facts.ts";
-import { noDepartures } from "../../providers/preflight/departures.ts";
+import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
 import { checkSettings } from "../../providers/settings.ts";
-import { plainProvider } from "../lifecycle/plain-provider.ts";
-import { type Unrecorded, noConnections, toldRecord, silentRecord } from "../lifecycle/unrecorded.ts";
 import {
-  worldAfter,
-  settingsWith,
   healthyWorld,
   master,
   masterParts,
   mastersOf,
   nodeParts,
   probed,
+  settingsWith,
   unreachable,
+  worldAfter,
 } from "../change/world.ts";
+import { plainProvider } from "../lifecycle/plain-provider.ts";
+import { type Unrecorded, noConnections, silentRecord, toldRecord } from "../lifecycle/unrecorded.ts";
 
 const [m0, m2, m3] = [master(0), master(2), master(3)];
 const [four, three] = [mastersOf(4), mastersOf(3)];

@@ -1,16 +1,16 @@
 /** The life of a resource, on a session that is no session: hosts are a list of what is left to do, and every command is written down. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import { addressOfInput } from "../../providers/lifecycle/change-from-inputs.ts";
-import { Interruption } from "../../providers/lifecycle/interruption.ts";
-import { RunPages } from "../../providers/lifecycle/telling.ts";
-import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
-import type { Session } from "../../providers/lifecycle/session.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { addressOfInput } from "../../providers/lifecycle/change-from-inputs.ts";
+import { Interruption } from "../../providers/lifecycle/interruption.ts";
+import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
+import type { Session } from "../../providers/lifecycle/session.ts";
+import { RunPages } from "../../providers/lifecycle/telling.ts";
 import { loadBalancerPool } from "../../providers/load-balancer-pool/resource.ts";
-import { withRole, addressesOf } from "../../providers/openshift/host/roles.ts";
-import { noDepartures } from "../../providers/preflight/departures.ts";
+import { addressesOf, withRole } from "../../providers/openshift/host/roles.ts";
+import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { Refusal, Unanswered } from "../../providers/text/refusal.ts";
 import { withPlayedClock } from "../change/played-clock.ts";
@@ -27,7 +27,7 @@ import {
 } from "../change/world.ts";
 import { refusalsSaying } from "../preflight/judged.ts";
 import { plainProvider } from "./plain-provider.ts";
-import { Learning, noConnections, toldRecord, silentRecord } from "./unrecorded.ts";
+import { Learning, noConnections, silentRecord, toldRecord } from "./unrecorded.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const four = mastersOf(4);

@@ -15,36 +15,36 @@ import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
-import { toleranceInWords } from "../../providers/preflight/quorum.ts";
+import { toleranceInWords } from "../../providers/preflight/etcd/quorum.ts";
 import { planEndpoints } from "../../providers/service-endpoints/plan.ts";
 import { planStaticPods } from "../../providers/static-pods/plan.ts";
 import {
-  worldAfter,
-  masterAddress,
   archivedAuthorityOf,
+  authorityFactsAt,
   ca,
   changeWithout,
+  etcdManifestText,
   fileFactsOf,
-  sha256OfText,
   healthyWorld,
-  memberIdOf,
   inventoryOfFile,
   inventoryText,
   master,
+  masterAddress,
   mastersOf,
+  memberIdOf,
   nodeAddresses,
-  authorityFactsAt,
   removalPlanOf,
+  sha256OfText,
   swap,
   unreachable,
   withBalancer,
   withCluster,
-  withMasterConfig,
   withEtcd,
   withFile,
   withMaster,
+  withMasterConfig,
   withNode,
-  etcdManifestText,
+  worldAfter,
 } from "../change/world.ts";
 import { type JudgementInTexts, judgeInTexts as judge } from "./judged.ts";
 

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";
 import { planMasterConfig } from "../../providers/master-config/plan.ts";
-import { checkLoneServers } from "../../providers/preflight/lone-servers.ts";
-import { masterAddress, changeWithout, master, mastersOf, removalPlanOf, withMasterConfig } from "../change/world.ts";
+import { checkLoneServers } from "../../providers/preflight/load-balancers.ts";
+import { changeWithout, master, masterAddress, mastersOf, removalPlanOf, withMasterConfig } from "../change/world.ts";
 import { inTexts } from "./judged.ts";
 
 const lb1 = "lb-1.example.com";

@@ -6,33 +6,33 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
 import { removalPlansFor } from "../../providers/chain.ts";
-import { Session } from "../../providers/lifecycle/session.ts";
 import { keptFacts, keptProbe } from "../../providers/change/undeclared-facts.ts";
+import { Session } from "../../providers/lifecycle/session.ts";
 import { nodeDrain } from "../../providers/node-drain/resource.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
-import { noDepartures } from "../../providers/preflight/departures.ts";
+import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { checkSettings } from "../../providers/settings.ts";
-import { plainProvider } from "../lifecycle/plain-provider.ts";
 import {
   type Given,
-  masterAddress,
   balancerParts,
   budgetParts,
   clusterParts,
-  settingsWith,
   haproxyText,
   inventoryText,
   master,
+  masterAddress,
   masterParts,
   mastersOf,
   membersText,
   nodeParts,
-  probedAt,
   probed,
+  probedAt,
+  settingsWith,
 } from "../change/world.ts";
+import { plainProvider } from "../lifecycle/plain-provider.ts";
 
 const stackFolder = mkdtempSync(join(tmpdir(), "undeclared-"));
 after(() => rmSync(stackFolder, { recursive: true }));

@@ -5,8 +5,8 @@ import type { World } from "../../providers/change/world.ts";
 import { isStoragePod, volumeFacts as volumesIn } from "../../providers/node-drain/stored-volumes.ts";
 import type { PodFacts } from "../../providers/openshift/cluster/facts.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { checkStoredVolumes } from "../../providers/preflight/stored-volumes.ts";
-import { masterAddress, changeWithout, master, mastersOf, probed, removalPlanOf } from "../change/world.ts";
+import { checkStoredVolumes } from "../../providers/preflight/drain.ts";
+import { changeWithout, master, masterAddress, mastersOf, probed, removalPlanOf } from "../change/world.ts";
 import { inTexts } from "./judged.ts";
 
 const leavingMaster = master(3);

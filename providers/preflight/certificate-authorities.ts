@@ -1,0 +1,89 @@
+/** A certificate authority on a leaving host must reach a host that stays. */
+import {
+  type Custody,
+  authorityDetails,
+  authorityLost,
+  custodyOf,
+  doubledAuthorities,
+  keepersOf,
+} from "../certificate-authority/keeper.ts";
+import { refuseDistrusted, refuseHandOver } from "../certificate-authority/objections.ts";
+import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
+import type { Change, World } from "../change/world.ts";
+import { isReachable } from "../openshift/host/facts.ts";
+import { Refusal, refusalTexts } from "../text/refusal.ts";
+import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
+
+/**
+ * What a leaving host holds can be handed over, or taken from an archive of it. Without an authority no node or member can ever
+ * be added: its loss has a name of its own to acknowledge.
+ */
+export const checkAuthorities: PreflightCheck = (world, change) => {
+  const found = (["openshift", "etcd"] as const).map((name) => {
+    const custody = custodyOf(world, change, name);
+    return {
+      refusals: [...refuseHandOver(world, change, custody), ...refuseLostAuthority(world, change, custody)],
+      notes: authorityCustodyNotes(world, change, custody),
+    };
+  });
+  const notes = found.flatMap((one) => one.notes);
+  const left = notes.includes(newAuthorityNote)
+    ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
+    : [];
+  return { refusals: found.flatMap((one) => one.refusals), notes, left };
+};
+
+/** Nobody has it any more, and a host that might have had it cannot be asked. */
+function refuseLostAuthority(world: World, change: Change, { name, held, holder }: Custody): Refusal[] {
+  if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
+  const { what } = authorityDetails[name];
+  const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
+  return hostNamesIn(change.leaves)
+    .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
+    .map((host) => {
+      const encrypted = (world.archives?.[host] ?? []).some((one) => one.stored !== undefined);
+      const isLocked = encrypted && change.settings.backup.identity === undefined;
+      const seen = isLocked
+        ? `archives in ${folder(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
+        : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${authorityLost}\``;
+      return new Refusal(
+        isLocked ? "archive-encrypted" : "authority-lost",
+        `${host} cannot be asked and no master that stays holds ${what}, without which no node or member can ever be added; ${seen}`,
+        { about: `${host} ${name}`, risks: isLocked ? [] : [authorityLost] },
+      );
+    });
+}
+
+const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(authorityLost);
+
+const newAuthorityNote =
+  "etcd has no certificate authority any more: until there is a new one, no member can be added and no certificate of etcd renewed";
+
+function authorityCustodyNotes(world: World, change: Change, custody: Custody): string[] {
+  const { order, holder, name } = custody;
+  const staying = keepersOf(change, name);
+  const { what, group } = authorityDetails[name];
+  const nobody = hostNamesIn(change.leaves).length === 0;
+  const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
+  const unanswered = hostNamesIn(change.leaves).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const isLost =
+    name === "etcd" && holder === undefined && custody.held.length === 0 && !nobody && isLossAccepted(change);
+  return [
+    ...(isLost ? [newAuthorityNote] : []),
+    ...(nobody ? [...doubledAuthorities(custody), ...refusalTexts(refuseDistrusted(world, change, custody))] : []),
+    ...(holder !== undefined && holder.host in staying && !(first in change.leaves) && holder.host !== firstStaying
+      ? [
+          `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
+        ]
+      : []),
+    ...(unanswered !== undefined &&
+    holder !== undefined &&
+    holder.made === undefined &&
+    holder.archive === undefined &&
+    isStillNamed(unanswered, world, change, undefined)
+      ? [
+          `${unanswered} cannot be asked: that ${what} on ${holder.host} (serial ${holder.serial}) is as new as what it had cannot be told`,
+        ]
+      : []),
+  ];
+}

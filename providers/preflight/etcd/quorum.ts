@@ -1,0 +1,118 @@
+/** The quorum of etcd before and after the change, its alarms, and the risks of too few members. */
+import { canHaveEtcd } from "../../change/host-names.ts";
+import { type PreflightCheck, hostNamesIn, orNothing } from "../../change/judgement.ts";
+import { observedMembers, stayingEtcd } from "../../change/members.ts";
+import type { Change, World } from "../../change/world.ts";
+import {
+  type MemberRemoval,
+  type ObservedMember,
+  type QuorumState,
+  decideRemovals,
+  quorumState,
+} from "../../openshift/etcd/quorum.ts";
+import { isReachable } from "../../openshift/host/facts.ts";
+import { hasRole, isEtcdApart, withRole } from "../../openshift/host/roles.ts";
+import { Refusal } from "../../text/refusal.ts";
+import { asRepaired } from "../broken-hosts.ts";
+import { membersToldOf } from "../list-of-masters/undeclared-masters.ts";
+
+export const checkQuorum: PreflightCheck = (world, change, before) => {
+  const view = stayingEtcd(world, change);
+  if (view === undefined) return {};
+  const observed = orNothing(() => observedMembers(world, change, view.etcd));
+  if (observed === undefined) return {};
+  const alarms = view.etcd.alarms.map(
+    (alarm) =>
+      new Refusal(
+        "etcd-alarm",
+        `etcd has an alarm: ${alarm.alarm} on member ${alarm.memberId}: clear its cause first`,
+        { about: `${alarm.memberId} ${alarm.alarm}` },
+      ),
+  );
+  if (hostNamesIn(change.leaves).length === 0) {
+    const notes = [toleranceInWords(quorumState(observed))];
+    return { refusals: alarms, notes, routine: notes };
+  }
+  const told = membersToldOf(world, change, before);
+  // of a host that stays, and of a member that nobody declares, other checks tell what is wrong
+  const isTold = ({ id, name }: ObservedMember): boolean =>
+    hasRole(change.stays, name, "etcd") || !(name in change.leaves || told.has(id));
+  const question = { leaving: hostNamesIn(change.leaves), acknowledge: change.settings.acknowledge };
+  const now = quorumState(observed);
+  const decision = decideRemovals({ ...question, members: asRepaired(observed, isTold) });
+  const stay = quorumState(observed.filter((member) => !(member.name in change.leaves)));
+  // an interrupted removal has no leaver left to judge: the risk stays the same
+  const isJudged = decision.reasons.length > 0 || observed.some((member) => member.name in change.leaves);
+  const left = [
+    ...(isJudged || !hostNamesIn(change.leaves).some((name) => hadMember(world, change, name))
+      ? []
+      : refuseMemberCount(stay.members, change.settings.acknowledge)),
+    ...(stay.members < 3 ? [] : refuseFewMasters(change)),
+  ];
+  const lost =
+    now.tolerance < 0 && observed.some(({ name }) => name in change.leaves)
+      ? [
+          new Refusal(
+            "quorum-lost",
+            `losing quorum: ${now.healthy} of ${now.members} members healthy, quorum needs ${now.quorum}, so no member can be removed: repair the others first`,
+          ),
+        ]
+      : [];
+  const { removals } = decideRemovals({ ...question, members: observed });
+  const routine = [toleranceInWords(now, stay), ...removals.map(removalInWords)];
+  return {
+    refusals: [...lost, ...(decision.reasons.length > 0 ? [] : alarms), ...decision.reasons, ...left],
+    routine,
+    notes: [
+      ...routine,
+      ...(hostNamesIn(withRole(change.stays, "master")).length === 1
+        ? ["one master is left: its API is away while it restarts"]
+        : []),
+    ],
+  };
+};
+
+/** One without a member never had one, where others have it for the masters. */
+const hadMember = (world: World, change: Change, name: string): boolean => {
+  const facts = world.hosts[name];
+  return (
+    !isEtcdApart(change.stays) || !isReachable(facts) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts)
+  );
+};
+
+/** Etcd on hosts of its own keeps its quorum; the masters are few all the same. */
+const refuseFewMasters = ({ stays, settings }: Change): Refusal[] => {
+  const masters = hostNamesIn(withRole(stays, "master")).length;
+  return masters < 3 ? refuseUnaccepted("below-three-masters", masters, settings.acknowledge) : [];
+};
+
+const refuseMemberCount = (after: number, acknowledged: readonly string[]): Refusal[] => [
+  ...(after < 3 ? refuseUnaccepted("below-three-masters", after, acknowledged) : []),
+  ...(after % 2 === 0 ? refuseUnaccepted("even-members", after, acknowledged) : []),
+];
+
+const refuseUnaccepted = (
+  risk: "below-three-masters" | "even-members",
+  left: number,
+  acknowledged: readonly string[],
+): Refusal[] =>
+  acknowledged.includes(risk)
+    ? []
+    : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
+
+/** What one removal does to the quorum, and how many more may fail. */
+function removalInWords({ name, id, before, after }: MemberRemoval): string {
+  const told = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
+    `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
+  return `etcd loses ${name} (${id}): ${told(before)} → ${told(after)}`;
+}
+
+/** `4→3: tolerates 1 failure, as before`. */
+export function toleranceInWords(before: QuorumState, after = before): string {
+  // a member that is dead has failed already
+  const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
+  const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;
+  const compared = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;
+  const members = before === after ? `${after.members} members` : `${before.members}→${after.members}`;
+  return `etcd ${members}: tolerates ${failures}${compared} (quorum ${after.quorum})`;
+}

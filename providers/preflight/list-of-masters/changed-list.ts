@@ -1,0 +1,70 @@
+/** Changes of the list that are no retirement: a master is added while another leaves, gets another address, or is declared again. */
+import { type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
+import { membersFitting, stayingEtcd } from "../../change/members.ts";
+import type { Change, World } from "../../change/world.ts";
+import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { hasRole, withRole } from "../../openshift/host/roles.ts";
+import { Refusal } from "../../text/refusal.ts";
+import { type RememberedHosts, isNewMaster } from "../host-identities.ts";
+
+export const checkListChange: PreflightCheck = (_world, change, before) => {
+  if (before === undefined) return {};
+  const added = hostNamesIn(withRole(change.stays, "master")).filter((name) => !(name in before));
+  const removed = hostNamesIn(before).filter((name) => !hasRole(change.stays, name, "master"));
+  const moved = hostNamesIn(withRole(change.stays, "master")).filter(
+    (name) => name in before && before[name] !== change.stays[name]?.address,
+  );
+  return {
+    refusals: [
+      ...(added.length > 0 && removed.length > 0
+        ? [
+            new Refusal(
+              "added-and-removed",
+              `masters are added (${added.join(", ")}) and removed (${removed.join(", ")}) in one change: do one, \`pulumi up\`, then the other`,
+            ),
+          ]
+        : []),
+      ...moved.map(
+        (name) =>
+          new Refusal(
+            "address-changed",
+            `the address of ${name} changes from ${before[name] ?? ""} to ${change.stays[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
+            { about: name },
+          ),
+      ),
+    ],
+  };
+};
+
+/**
+ * @param retired all who left, as the state has them
+ * @returns a refusal for each; whatever else could be said of such a host follows from it
+ */
+export function refuseDeclaredAgain(
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+  { retired, known }: { readonly retired: HostAddresses; readonly known: RememberedHosts },
+): Refusal[] {
+  return typedEntries(retired).flatMap(([name]) => {
+    if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, known[name]?.member !== undefined))
+      return [];
+    const { left } = known[name] ?? {};
+    const when = left === undefined ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
+    return [
+      new Refusal(
+        "declared-again",
+        `${name} was retired ${when}, and its line alone does not make it a master again: delete the line and run \`pulumi up\`; or wipe the host, let openshift-ansible set it up as a new master, and declare it then (docs/retired-host.md#when-it-comes-back)`,
+        { about: name },
+      ),
+    ];
+  });
+}
+
+/** The cluster shows that it does without the host. @param hadMember where masters have members, that one tells; a Node may register itself again */
+function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
+  const view = stayingEtcd(world, change);
+  if (view === undefined || membersFitting(name, change, view.etcd.members).length > 0) return false;
+  const { cluster } = world;
+  return hadMember || (isReachable(cluster) && !cluster.nodes.some((node) => node.name === name));
+}

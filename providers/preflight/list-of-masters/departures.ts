@@ -1,0 +1,266 @@
+/**
+ * Who leaves by this change, and who has left for good. A line that is missing, or a retirement that an earlier run began, is no proof that what stands at the old place is
+ * still that master: machines, names and addresses are used again.
+ * - what a declared host has, in whatever role, is never taken away for one that leaves
+ * - a master is known by its etcd member, its Node and its machine id, as the last `up` saw them
+ * - of one that the cluster knows no more, only text is taken out, and only where a master stands
+ */
+import { type Successor, successorOf } from "../../change/declared-hosts.ts";
+import type { Change, Foothold, World } from "../../change/world.ts";
+import type { ClusterNode } from "../../openshift/cluster/facts.ts";
+import { canonicalAddress } from "../../openshift/host/addresses.ts";
+import { type HostAddresses, type Unreachable, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { identityOf } from "../../openshift/host/identity.ts";
+import { addressesOf, asMasters, withRole } from "../../openshift/host/roles.ts";
+import { namesInInventory } from "../../openshift/inventory/files.ts";
+import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { escapeControls } from "../../text/quote.ts";
+import { Refusal, unlessRefused } from "../../text/refusal.ts";
+import {
+  type ClusterTrace,
+  type IdentityKind,
+  type LastUp,
+  type RememberedHost,
+  clusterTraceOf,
+  differingMachine,
+  isTraceUnknown,
+} from "../host-identities.ts";
+import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
+import { undeclaredSightings } from "./undeclared/sightings.ts";
+
+export interface Departures {
+  readonly leaves: HostAddresses;
+  /** Of these, the ones that the cluster knows no more, with where they are still named as masters. */
+  readonly named: Readonly<Record<string, readonly Foothold[]>>;
+  /** Hosts that are touched no more: name → why, for people. */
+  readonly over: Readonly<Record<string, string>>;
+  readonly refusals: readonly Refusal[];
+  /** Nodes that cannot be asked may still name who has left. */
+  readonly isOpen: boolean;
+  /** Of those who have left, the ones for whom that is so. */
+  readonly open?: HostAddresses;
+}
+
+export const noDepartures: Departures = { leaves: {}, named: {}, over: {}, refusals: [], isOpen: false };
+
+type DepartureVerdict =
+  | { readonly is: "leaving" }
+  | { readonly is: "named"; readonly at: readonly Foothold[] }
+  | { readonly is: "over"; readonly why: string }
+  | { readonly is: "refused"; readonly why: Refusal };
+
+/**
+ * @param change in which all of them leave that may: whose lines were deleted, and whose retirement was begun and not seen to be done
+ */
+export function judgeDepartures(world: World, change: Change, memory: LastUp): Departures {
+  const { before = {} } = memory;
+  const found = Object.keys(change.leaves).map((name) => [name, judgeDeparture(name, world, change, memory)] as const);
+  const of = <Is extends DepartureVerdict["is"]>(is: Is) =>
+    found.flatMap(([name, verdict]) =>
+      verdict.is === is ? [[name, verdict as Extract<DepartureVerdict, { is: Is }>] as const] : [],
+    );
+  const leaves = [...of("leaving"), ...of("named")].map(([name]) => name);
+  const refusals = of("refused").map(([, { why }]) => why);
+  return {
+    leaves: Object.fromEntries(typedEntries(addressesOf(change.leaves)).filter(([name]) => leaves.includes(name))),
+    named: Object.fromEntries(of("named").map(([name, { at }]) => [name, at])),
+    over: Object.fromEntries(of("over").map(([name, { why }]) => [name, why])),
+    refusals: refusals.length > 0 ? refusals : refuseOldState(found, world, change, before),
+    isOpen: isFlannelUnfinished(world),
+  };
+}
+
+/** Flannel's files on nodes are mended when these answer again. */
+const isFlannelUnfinished = ({ hosts, nodes }: World): boolean =>
+  Object.values(nodes).some((facts) => !isReachable(facts)) &&
+  Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
+
+/**
+ * A master that the state lists has left without it: the state is older than that. Then a missing line may be one that was forgotten when the state was put back, and whoever
+ * works is not retired for it.
+ */
+function refuseOldState(
+  found: readonly (readonly [string, DepartureVerdict])[],
+  world: World,
+  change: Change,
+  before: HostAddresses,
+): Refusal[] {
+  const gone = found.flatMap(([name, { is }]) => (name in before && is !== "leaving" ? [name] : []));
+  const whole = found.flatMap(([name, { is }]) => {
+    const facts = world.hosts[name];
+    return name in before && is === "leaving" && isReachable(facts) && facts.pods.includes("apiserver.yaml")
+      ? [name]
+      : [];
+  });
+  if (gone.length === 0 || whole.length === 0) return [];
+  const lines = whole.map((name) => `\`${name}: { address: ${change.leaves[name]?.address ?? ""} }\``).join(", ");
+  return [
+    new Refusal(
+      "state-old",
+      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${whole.join(", ")} ${whole.length === 1 ? "is" : "are"} to go, or ` +
+        `forgotten in the configuration: put ${lines} back below openshift-masters:masters, run \`pulumi up\`, and delete that line then if the host is to go`,
+    ),
+  ];
+}
+
+function judgeDeparture(name: string, world: World, change: Change, memory: LastUp): DepartureVerdict {
+  const address = change.leaves[name]?.address ?? name;
+  const known = memory.known[name] ?? {};
+  const isNow = name in (memory.before ?? {});
+  const trace = clusterTraceOf(name, world, change);
+  // a retirement ends the API before the member and the Node go: one that serves without them was switched on again
+  const works =
+    trace.members.length > 0 || (trace.serves && isNow) || (trace.node !== undefined && trace.node.master !== false);
+  const other =
+    differenceFromLastUp(trace, known, world.hosts[name]) ?? (isNow ? undefined : memberAddedSince(trace, known));
+  const taker = successorOf(name, change) ?? declaredOnMachine(world, change, known.machine);
+  if (taker !== undefined) {
+    // the list of masters itself is wrong, and refused as such
+    if (taker.role === "masters" && isNow && taker.name in (memory.before ?? {})) return { is: "leaving" };
+    const now = taker.name === name ? "it" : `${taker.by} now belongs to ${taker.name}, which`;
+    const why = `${name} has left, and ${now} is declared below openshift-masters:${taker.role}: nothing of that is touched`;
+    // a new master at the old place is known by what is not as it was
+    if (other !== undefined || !works || (taker.role === "masters" && !isNow)) return { is: "over", why };
+    return {
+      is: "refused",
+      why: taker.role === "masters" ? refuseRenamed(name, address, taker) : refuseMoved(name, taker),
+    };
+  }
+  if (isTraceUnknown(world, change)) return { is: "leaving" };
+  if (other !== undefined && works) {
+    const why = `${name} (${address}) ${isNow ? "was a master of the last `pulumi up`" : "has left"}, and what works there now is another: ${other.text}`;
+    return isNow
+      ? {
+          is: "refused",
+          why: new Refusal("master-replaced", `${why}. ${replacementRemedy(name, change, other.risks)}`, {
+            about: name,
+          }),
+        }
+      : { is: "over", why };
+  }
+  if (works) return { is: "leaving" };
+  const tenant = otherNodeThere(trace, world, address);
+  if (tenant !== undefined) {
+    const left = isInMemberLists(name, world, change)
+      ? "; files of hosts that stay still have it among the members of etcd: take it out there"
+      : "";
+    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(tenant.name)}, which is no master: that is not touched${left}`;
+    return { is: "over", why };
+  }
+  const at = footholdsOf(name, world, change);
+  // once it has left for good, it may be named by whatever came after it
+  return isNow || at.length > 0 || isInMemberLists(name, world, change) ? { is: "named", at } : { is: "over", why: "" };
+}
+
+/** Files of hosts that stay have it among the members of etcd. */
+const isInMemberLists = (name: string, world: World, change: Change): boolean => {
+  const leaves = asMasters({ [name]: change.leaves[name]?.address ?? name });
+  return change.removals.some(
+    ({ foothold, plan }) =>
+      foothold === undefined &&
+      unlessRefused(() => plan(world, { ...change, leaves }).some(({ takesOut = [] }) => takesOut.length > 0)) !==
+        false,
+  );
+};
+
+/** What is not as it was at the last `up`. */
+interface HostDifference {
+  /** The risks by which that is accepted of a host that stays; none: nobody has to. */
+  readonly risks: readonly IdentityKind[];
+  readonly text: string;
+}
+
+/**
+ * What shows that it is not the host of the last `up`; undefined: nothing does. A member's id is never given out twice: where its own one is left, its Node is its own too,
+ * unless the kubelet of another machine has taken that over. A machine that only answers at its address is none of the cluster's then, and is not touched (`own-hosts.ts`).
+ */
+function differenceFromLastUp(
+  { members, node }: ClusterTrace,
+  { machine, member, node: created }: RememberedHost,
+  host: MasterFacts | Unreachable | undefined,
+): HostDifference | undefined {
+  const isOwnMember = member !== undefined && members.includes(member);
+  const answering = isReachable(host) && !isOwnMember ? host.identity.machineId : "";
+  const other = differingMachine(node?.machine ?? answering, machine);
+  const ids = [
+    ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
+    ...(member !== undefined && members.length > 0 && !isOwnMember
+      ? [{ risk: "member" as const, text: `its etcd member is ${members.join(", ")}, and was ${member}` }]
+      : []),
+  ];
+  if (ids.length > 0) return { risks: ids.map(({ risk }) => risk), text: ids.map(({ text }) => text).join("; ") };
+  if (isOwnMember || created === undefined || !node?.created || String(node.created) === created) return undefined;
+  const text = `its Node was created at ${timeInWords(node.created)}, and the one before at ${timeInWords(Number(created))}`;
+  return { risks: [], text };
+}
+
+/** Of a host whose retirement was begun: a member that it did not have then is of a master that was set up since. */
+const memberAddedSince = ({ members }: ClusterTrace, { member }: RememberedHost): HostDifference | undefined =>
+  member === undefined && members.length > 0
+    ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
+    : undefined;
+
+const timeInWords = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
+
+/** The declared master that is its machine, under another name and address. */
+function declaredOnMachine(world: World, { stays }: Change, machine: string | undefined): Successor | undefined {
+  const name = Object.keys(withRole(stays, "master")).find((one) => {
+    const facts = world.hosts[one];
+    return machine !== undefined && isReachable(facts) && facts.identity.machineId === machine;
+  });
+  return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine ?? ""}` };
+}
+
+/** Whoever leaves, and has something of a declared host: that is not taken away, whoever asks for it. */
+export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
+  Object.keys(change.leaves).flatMap((name) => {
+    const taker = successorOf(name, change);
+    return taker === undefined
+      ? []
+      : [
+          new Refusal(
+            "taken-from-declared",
+            `${name} leaves, and ${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}: one of the two lines is wrong; correct it`,
+            { about: name },
+          ),
+        ];
+  });
+
+const refuseRenamed = (name: string, address: string, taker: Successor): Refusal =>
+  new Refusal(
+    "master-renamed",
+    `${taker.name} is ${name} under a new name: ${taker.by} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${taker.name}`,
+    { about: name },
+  );
+
+const refuseMoved = (name: string, taker: Successor): Refusal =>
+  new Refusal(
+    "master-moved",
+    `${name} is declared below openshift-masters:${taker.role} now${taker.name === name ? "" : `, as ${taker.name},`} and still works as a master. A line that moves does not change what a host is: put it back below ` +
+      `openshift-masters:masters. To give the host another role, delete its line, run \`pulumi up\`, set it up for that role with openshift-ansible, and declare it then`,
+    { about: name },
+  );
+
+/** A Node that is no master and has its name or address. */
+const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
+  node ??
+  (isReachable(cluster)
+    ? cluster.nodes.find((one) => canonicalAddress(one.address ?? "") === canonicalAddress(address))
+    : undefined);
+
+function footholdsOf(name: string, world: World, change: Change): Foothold[] {
+  const identity = identityOf(name, change);
+  const own = new Set([name, ...identity.addresses].map(canonicalAddress));
+  const isServer = undeclaredSightings(world, change, withRole(change.stays, "master")).some(
+    (one) => one.place === "server" && [one.name, one.address].some((word) => word !== undefined && own.has(word)),
+  );
+  const isGroup = unlessRefused(() => {
+    if (!isReachable(world.inventory)) return false;
+    const all = world.inventory.texts.read();
+    const names = namesInInventory(all, identity);
+    return ["masters", "etcd", "nodes"].some((group) =>
+      (all.resolved.groups.get(group)?.hosts ?? []).some((one) => names.has(one)),
+    );
+  });
+  return [...(isServer ? (["server"] as const) : []), ...(isGroup === true ? (["group"] as const) : [])];
+}

@@ -1,0 +1,160 @@
+/** Every place of the cluster that names a host which is not declared: what is named there, by name, by address, or by both. */
+import { stayingEtcd } from "../../../change/members.ts";
+import type { Change, World } from "../../../change/world.ts";
+import { hostAndPort, initialCluster } from "../../../openshift/etcd/conf.ts";
+import { serverEntries } from "../../../openshift/haproxy/edit.ts";
+import type { BalancerFacts } from "../../../openshift/haproxy/facts.ts";
+import { addressPart } from "../../../openshift/haproxy/servers.ts";
+import { apiLines, identityAtBalancer } from "../../../openshift/haproxy/switch.ts";
+import { canonicalAddress, isIpLiteral } from "../../../openshift/host/addresses.ts";
+import { type HostAddresses, isReachable, typedEntries } from "../../../openshift/host/facts.ts";
+import { identityOf } from "../../../openshift/host/identity.ts";
+import { withRole } from "../../../openshift/host/roles.ts";
+import type { Inventories } from "../../../openshift/inventory/files.ts";
+import { pythonString } from "../../../openshift/inventory/model/host-names.ts";
+import { variableOf } from "../../../openshift/inventory/model/resolve.ts";
+import { clientUrls } from "../../../openshift/master/config.ts";
+import type { MasterFacts } from "../../../openshift/master/facts.ts";
+import { Refusal } from "../../../text/refusal.ts";
+
+/**
+ * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters' APIs. `endpoint`: of the kubernetes service.
+ * `masters`, `etcd`: groups of the inventory; `new`: its groups of hosts that are being added. `client-url`, `initial-cluster`: text in the files of the masters that stay.
+ */
+export type SightingPlace =
+  "member" | "node" | "server" | "endpoint" | "masters" | "etcd" | "new" | "client-url" | "initial-cluster";
+
+export interface Sighting {
+  readonly place: SightingPlace;
+  /** Which load balancer, master or group. */
+  readonly at: string;
+  /** As it is called there, in lower case; undefined where only an address is. */
+  readonly name: string | undefined;
+  /** An IP address, in one spelling; undefined where only a name is. */
+  readonly address: string | undefined;
+  /** What more is told of it. */
+  readonly detail: string;
+}
+
+/** What a place says, before it is told whether that is a name or an address. */
+const sightingAt = (
+  place: SightingPlace,
+  at: string,
+  words: { name?: string; host?: string; detail?: string },
+): Sighting => {
+  const { name = "", host = "", detail = "" } = words;
+  const isIp = isIpLiteral(host);
+  const called = name !== "" ? name : isIp ? "" : host;
+  return {
+    place,
+    at,
+    name: called === "" ? undefined : canonicalAddress(called),
+    address: isIp ? canonicalAddress(host) : undefined,
+    detail,
+  };
+};
+
+/** Every sighting of a host that is none of `known`, by whichever of name and address there is. */
+export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
+  const all = { ...known, ...withRole(change.stays, "etcd") };
+  const own = new Set(
+    Object.entries(all).flatMap(([name, address]) =>
+      [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),
+    ),
+  );
+  const isOwn = ({ name, address }: Sighting) => [name, address].some((one) => one !== undefined && own.has(one));
+  return [
+    ...etcdSightings(world, change),
+    ...clusterSightings(world),
+    ...typedEntries(world.balancers).flatMap(([name, facts]) =>
+      isReachable<BalancerFacts>(facts) ? sightingsOrNone(() => balancerSightings(name, facts, change)) : [],
+    ),
+    ...sightingsOrNone(() => inventorySightings(world)),
+    ...Object.keys(withRole(change.stays, "master")).flatMap((host) => {
+      const facts = world.hosts[host];
+      return isReachable(facts) ? fileSightings(host, facts) : [];
+    }),
+  ].filter((one) => (one.name !== undefined || one.address !== undefined) && !isOwn(one));
+}
+
+/** What is not understood is refused elsewhere. */
+function sightingsOrNone(ask: () => Sighting[]): Sighting[] {
+  try {
+    return ask();
+  } catch (error) {
+    if (error instanceof Refusal) return [];
+    throw error;
+  }
+}
+
+function etcdSightings(world: World, change: Change): Sighting[] {
+  return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {
+    const hosts = peerURLs.map((url) => hostAndPort(url)?.host ?? "");
+    return sightingAt("member", "etcd", { name, host: hosts.find(isIpLiteral) ?? hosts[0] ?? "", detail: id });
+  });
+}
+
+function clusterSightings({ cluster }: World): Sighting[] {
+  if (!isReachable(cluster)) return [];
+  return [
+    ...cluster.nodes
+      .filter(({ master }) => master === true)
+      .map(({ name, address = "" }) => sightingAt("node", "the cluster", { name, host: address })),
+    ...cluster.endpoints.addresses.map((host) => sightingAt("endpoint", "the kubernetes service", { host })),
+  ];
+}
+
+/** Servers of the API in the very sections in which the declared masters' are. */
+function balancerSightings(name: string, facts: BalancerFacts, change: Change): Sighting[] {
+  const api = Object.keys(withRole(change.stays, "master")).flatMap((host) =>
+    apiLines(facts.config, identityAtBalancer(facts, host, change)),
+  );
+  const ports = new Map(api.map(({ section, port }) => [section, port]));
+  return serverEntries(facts.config)
+    .filter(({ section, port }) => ports.has(section) && ports.get(section) === port)
+    .map(({ address, disabled, server, line }) => {
+      const written = addressPart(address);
+      const found = facts.aliases[written.toLowerCase()] ?? [];
+      const host = found.length === 1 ? (found[0] ?? "") : written;
+      const detail = `${server}, line ${line}${disabled ? ", disabled" : ""}`;
+      return sightingAt("server", name, isIpLiteral(written) ? { host, detail } : { name: written, host, detail });
+    });
+}
+
+const sightedGroups = { masters: "masters", etcd: "etcd", new_masters: "new", new_etcd: "new" } as const;
+
+function inventorySightings({ inventory }: World): Sighting[] {
+  if (!isReachable(inventory)) return [];
+  const all = inventory.texts.read();
+  return Object.entries(sightedGroups).flatMap(([group, place]) =>
+    (all.resolved.groups.get(group)?.hosts ?? []).map((name) => {
+      const host = inventoryAddressOf(all, name);
+      return isIpLiteral(name) ? sightingAt(place, group, { host: name }) : sightingAt(place, group, { name, host });
+    }),
+  );
+}
+
+/** `openshift_ip` is the cluster's own; `ansible_host` may be a name, which tells nothing here. */
+function inventoryAddressOf({ resolved }: Inventories, name: string): string {
+  const host = resolved.hosts.get(name);
+  const said = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>
+    pythonString((host && variableOf(host, key))?.text ?? ""),
+  );
+  return said.find(isIpLiteral) ?? "";
+}
+
+function fileSightings(host: string, { files }: MasterFacts): Sighting[] {
+  const { masterConfig, etcdConf } = files;
+  return [
+    ...sightingsOrNone(() =>
+      (masterConfig === undefined ? [] : clientUrls(masterConfig.text)).map((url) =>
+        sightingAt("client-url", host, { host: hostAndPort(url)?.host ?? "" }),
+      ),
+    ),
+    ...sightingsOrNone(() =>
+      (etcdConf === undefined ? [] : initialCluster(etcdConf.text)).map(({ name, url }) =>
+        sightingAt("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
+      ),
+    ),
+  ];
+}

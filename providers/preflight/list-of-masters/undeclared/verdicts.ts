@@ -1,0 +1,223 @@
+/**
+ * Masters that the cluster names and nobody declares, when it is adopted.
+ * - whole, or not known to be otherwise: refused. A master that was forgotten in the configuration is never begun with.
+ * - its retirement has begun, and what is left of it is known: it leaves by this first change, and the ordinary planners finish it
+ * - one that cannot be reached is judged by the administrator alone: `host-gone:<name>`
+ * - etcd on hosts of its own, hosts that are being added, one name with two addresses: refused, or left alone where nothing of them runs
+ */
+import { stayingEtcd } from "../../../change/members.ts";
+import type { Change, World } from "../../../change/world.ts";
+import { canonicalAddress } from "../../../openshift/host/addresses.ts";
+import { type HostAddresses, isReachable, typedEntries } from "../../../openshift/host/facts.ts";
+import { masterPaths } from "../../../openshift/host/paths.ts";
+import { withRole } from "../../../openshift/host/roles.ts";
+import { isAddress, isHostName } from "../../../settings.ts";
+import { escapeControls } from "../../../text/quote.ts";
+import type { RefusalCode } from "../../../text/refusal-codes.ts";
+import { Refusal } from "../../../text/refusal.ts";
+import {
+  copiesOfTakenOut,
+  hasLostMember,
+  isApiDisabled,
+  isRetirementBegun,
+  nodeOf,
+  poolsWithout,
+} from "./begun-retirement.ts";
+import { type UndeclaredHost, contradictions, hostsBehindSightings, sightingsInWords } from "./hosts.ts";
+import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
+
+export interface UndeclaredVerdict {
+  readonly undeclared: UndeclaredHost;
+  /** `leaves`: with this change. `refused`: and why. `told`: nothing of it runs, and it stays as it is. */
+  readonly says: "leaves" | "refused" | "told";
+  readonly text: string;
+  /** Where it says `refused`. */
+  readonly refusal?: Refusal;
+}
+
+/** @param known hosts that are accounted for, the declared ones among them */
+export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
+  hostsBehindSightings(undeclaredSightings(world, change, known));
+
+const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
+  all.some(({ place }) => places.includes(place));
+
+/** Named as a master of the cluster, in whatever state; a member of etcd alone is none. */
+export const isNamedMaster = (one: UndeclaredHost): boolean => isSeenIn(one, "node", "server", "endpoint", "masters");
+/** Something of it is at work, as far as the cluster knows. */
+export const isAtWork = (one: UndeclaredHost): boolean => isSeenIn(one, "member", "node", "endpoint");
+
+export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
+
+/** Those that can be looked at: a master with a name and one address. */
+export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
+  Object.fromEntries(
+    undeclaredHosts(world, change, withRole(change.stays, "master"))
+      .filter((one) => isNamedMaster(one) && !isSeenIn(one, "new") && whyUnclear(one, change) === undefined)
+      .map((one) => [one.name, firstAddressOf(one)]),
+  );
+
+/** Hosts that leave by the change that adopts the cluster. */
+export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
+  Object.fromEntries(
+    judgeUndeclared(world, change)
+      .filter(({ says }) => says === "leaves")
+      .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
+  );
+
+/** Of every undeclared host that is a master, or is text only. An undeclared member on a host of its own is refused with the other members. */
+export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
+  undeclaredHosts(world, change, withRole(change.stays, "master")).flatMap(
+    (one) => judgeUndeclaredHost(one, world, change) ?? [],
+  );
+
+function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
+  const alive = isAtWork(undeclared);
+  const verdict = (says: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, says, text });
+  const refused = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
+    if (!alive) return verdict("told", `${text}; it stays as it is`);
+    const refusal = new Refusal(code, text, { about: undeclaredInWords(undeclared), risks });
+    return { undeclared, says: "refused", text, refusal };
+  };
+  if (isSeenIn(undeclared, "new") && (alive || isNamedMaster(undeclared)))
+    return refused(
+      "scale-up-unfinished",
+      `${undeclaredInWords(undeclared)} is not declared and is being added, as ${placeInWords(undeclared, "new")} says, so its retirement is not begun (seen in ${allPlacesInWords(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
+    );
+  if (!isNamedMaster(undeclared))
+    return alive || isSeenIn(undeclared, "new") ? undefined : verdict("told", onlyTextNote(undeclared));
+  if (isOtherHostsServer(undeclared, change)) return undefined;
+  const unclear = whyUnclear(undeclared, change);
+  if (unclear !== undefined)
+    return refused(
+      "undeclared-unclear",
+      `${undeclaredInWords(undeclared)} is not declared, and which host it is cannot be told: ${unclear} (seen in ${allPlacesInWords(undeclared)}): correct what is wrong there, or declare it`,
+    );
+  const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
+  if (!isReachable(host)) {
+    const why = host?.unreachable ?? "it was not looked at";
+    // its kubelet speaks to the cluster: the machine is not gone, it only lets us not in
+    if (nodeOf(undeclared, world)?.ready === true)
+      return refused(
+        "undeclared-working",
+        `${undeclaredInWords(undeclared)} is not declared, cannot be reached (${why}), and works: its Node is Ready. ${howToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
+          "or switch it off and wait until its Node is NotReady",
+      );
+    const risk = `host-gone:${undeclared.name}`;
+    if (change.settings.acknowledge.includes(risk))
+      return verdict(
+        "leaves",
+        halfRetiredText(undeclared, world, change, `cannot be reached (${why}), as acknowledged`),
+      );
+    return refused(
+      "undeclared-unreachable",
+      `${undeclaredInWords(undeclared)} is not declared, is named in ${allPlacesInWords(undeclared)}, and cannot be reached (${why}), so whether it works cannot be told: ${howToDeclare(undeclared)}; ` +
+        `or, if it is dead or was being retired, acknowledge \`${risk}\`: then \`pulumi up\` takes out what is left of it`,
+      [risk],
+    );
+  }
+  if (isWorldComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
+    return verdict("leaves", halfRetiredText(undeclared, world, change, "is half retired"));
+  if (!alive)
+    return verdict(
+      "told",
+      `${onlyTextNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
+    );
+  const signs = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
+  // declared, it would be refused as no member of etcd
+  const advice =
+    stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
+      ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
+      : howToDeclare(undeclared);
+  return refused(
+    "master-undeclared",
+    `${undeclaredInWords(undeclared)} is not declared and is a master: in ${allPlacesInWords(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
+      `${advice}. A master that nobody declares is not begun with`,
+  );
+}
+
+/** What could not be asked is not gone. */
+const isWorldComplete = (world: World, change: Change): boolean =>
+  isReachable(world.cluster) &&
+  world.cluster.unknown.length === 0 &&
+  isReachable(world.inventory) &&
+  stayingEtcd(world, change) !== undefined;
+
+const undeclaredInWords = ({ name, addresses }: UndeclaredHost): string => {
+  const told = escapeControls(name);
+  return name === "" ? addresses.join(" or ") : addresses.length === 0 ? told : `${told} (${addresses.join(", ")})`;
+};
+const allPlacesInWords = ({ sightings: all }: UndeclaredHost): string => sightingsInWords(all);
+const placeInWords = ({ sightings: all }: UndeclaredHost, place: SightingPlace): string =>
+  sightingsInWords(all.filter((one) => one.place === place));
+
+const howToDeclare = (one: UndeclaredHost): string =>
+  `declare it, as \`${one.name}: { address: ${firstAddressOf(one)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
+
+const onlyTextNote = (one: UndeclaredHost): string =>
+  `${undeclaredInWords(one)} is not declared and is named in ${allPlacesInWords(one)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: it stays as it is`;
+
+/** Pools may lead to a host that is declared as something else. */
+const isOtherHostsServer = (one: UndeclaredHost, change: Change): boolean =>
+  !isSeenIn(one, "member", "node", "endpoint", "masters") && declaredOtherwise(one, change) !== undefined;
+
+/** A load balancer, node or bastion that is declared with its name or address. */
+function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
+  const others = [...typedEntries<object>(settings.loadBalancers), ...typedEntries<object>(settings.nodes)];
+  const words = new Set([name, ...addresses].map(canonicalAddress));
+  const bastion = settings.ssh.bastion?.host;
+  if (bastion !== undefined && words.has(canonicalAddress(bastion))) return bastion;
+  return others.find(
+    ([other, entry]) => words.has(other) || ("address" in entry && words.has(canonicalAddress(String(entry.address)))),
+  )?.[0];
+}
+
+function whyUnclear(one: UndeclaredHost, change: Change): string | undefined {
+  const other = declaredOtherwise(one, change);
+  if (other !== undefined) return `${other} is declared, as no master, with its name or address`;
+  const reasons = contradictions(one).map((reason) => escapeControls(reason));
+  if (reasons.length > 0) return reasons.join("; ");
+  if (one.name === "") return "nothing names it";
+  if (!isHostName(one.name) || !isAddress(firstAddressOf(one)))
+    return "that is no host name as of RFC 1123, or no address";
+  return isNoMachineAddress(firstAddressOf(one))
+    ? `${firstAddressOf(one)} is no address of another machine`
+    : undefined;
+}
+
+/** Loopback, unspecified, link-local and multicast: whoever connects there meets itself, or anybody. */
+const isNoMachineAddress = (address: string): boolean =>
+  /^(?:0|127|169\.254|22[4-9]|23\d|2[45]\d)\.|^0:0:0:0:0:(?:0|ffff):|^::ffff:|^fe[89ab][0-9a-f]:|^ff[0-9a-f]{2}:|^localhost(?:\.|$)/.test(
+    canonicalAddress(address),
+  );
+
+/** What it is out of, that an administrator may have done. */
+function signsOfMaintenance(one: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
+  const pools = poolsWithout(one, world, change);
+  return [
+    ...(isSeenIn(one, "member") ? [] : ["etcd does not have it"]),
+    ...(nodeOf(one, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
+    ...(pools.length === 0 ? [] : [`the pool of ${pools.join(", ")} does not have it`]),
+    ...(off ? ["its API's manifest is in disabled/"] : []),
+  ];
+}
+
+function halfRetiredText(one: UndeclaredHost, world: World, change: Change, state: string): string {
+  const proofs = copiesOfTakenOut(one, world, change);
+  const pools = poolsWithout(one, world, change).map((name) =>
+    proofs[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${proofs[name]} still has its line)`,
+  );
+  const host = world.hosts[one.name] ?? world.undeclared?.hosts[one.name];
+  const gone = [
+    ...(isSeenIn(one, "member") ? [] : ["etcd"]),
+    ...(isSeenIn(one, "node") ? [] : ["the Nodes"]),
+    ...pools,
+    ...(isSeenIn(one, "endpoint") ? [] : ["the kubernetes service"]),
+    ...(isReachable(host) && isApiDisabled(host) ? ["its own static pods (apiserver.yaml is in disabled/)"] : []),
+    ...(isSeenIn(one, "masters", "etcd") ? [] : ["the inventory"]),
+  ];
+  return (
+    `${undeclaredInWords(one)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${allPlacesInWords(one)}. ` +
+    "It leaves by this change, which does what is left"
+  );
+}

@@ -1,0 +1,248 @@
+/** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
+import { type Judgement, type PreflightCheck, hostNamesIn, orNothing } from "../change/judgement.ts";
+import { nobodyLeaves } from "../change/planner.ts";
+import type { Change, World } from "../change/world.ts";
+import { bindsFor } from "../openshift/haproxy/binds.ts";
+import type { FileEntry } from "../openshift/haproxy/edit.ts";
+import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
+import { portOfApi } from "../openshift/haproxy/probe.ts";
+import { loneServerRisk } from "../openshift/haproxy/refusals.ts";
+import {
+  apiLines,
+  apiThroughBalancer,
+  backendOf,
+  identityAtBalancer,
+  isMaintained,
+  isRowOf,
+  servedAlone,
+} from "../openshift/haproxy/switch.ts";
+import { isReachable, typedEntries } from "../openshift/host/facts.ts";
+import type { HostIdentity } from "../openshift/host/identity.ts";
+import { withRole } from "../openshift/host/roles.ts";
+import { escapeControls } from "../text/quote.ts";
+import type { RefusalCode } from "../text/refusal-codes.ts";
+import { Refusal } from "../text/refusal.ts";
+import { brokenHosts } from "./broken-hosts.ts";
+
+export const checkLoadBalancers: PreflightCheck = (world, change) => {
+  const { api } = brokenHosts(world, change);
+  const found = typedEntries(world.balancers).map(([name, facts]) =>
+    isReachable(facts)
+      ? judgeLoadBalancer(name, facts, change, api)
+      : {
+          refusals: [
+            new Refusal("balancer-unreachable", `the load balancer ${name} cannot be reached: ${facts.unreachable}`, {
+              about: name,
+            }),
+          ],
+          passing: [],
+          notes: [],
+        },
+  );
+  return {
+    refusals: found.flatMap((one) => one.refusals),
+    passing: found.flatMap((one) => one.passing),
+    notes: [...found.flatMap((one) => one.notes), ...commandPoolNotes(change)],
+  };
+};
+
+/** The pool that a command is told has the port of the masters' APIs: a wrong one would take all of them out. */
+export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }) => {
+  const ports = new Set(
+    hostNamesIn(withRole(stays, "master")).flatMap((name) => {
+      const facts = hosts[name];
+      return isReachable(facts) ? [facts.apiPort] : [];
+    }),
+  );
+  const [port] = ports;
+  return {
+    refusals: typedEntries(settings.loadBalancers).flatMap(([name, entry]) =>
+      entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)
+        ? []
+        : [
+            new Refusal(
+              "api-port-wrong",
+              `${name}: its command is told servers at port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
+              { about: name },
+            ),
+          ],
+    ),
+  };
+};
+
+/** MasterConfig takes a master that restarts out of every haproxy; others it cannot ask for that. */
+const commandPoolNotes = (change: Change): string[] =>
+  nobodyLeaves(change)
+    ? []
+    : typedEntries(change.settings.loadBalancers)
+        .filter(([, entry]) => entry.kind === "command")
+        .map(
+          ([name]) =>
+            `${name}: its own health check must notice when a staying master's API restarts (openshift-masters cannot take a server out of it for that time)`,
+        );
+
+/** @param broken masters whose API is not ready: that a pool has them DOWN follows from that */
+export function judgeLoadBalancer(
+  name: string,
+  facts: BalancerFacts,
+  change: Change,
+  broken: ReadonlySet<string> = new Set(),
+): Judgement {
+  const settings = change.settings.loadBalancers[name];
+  if (settings?.kind !== "haproxy") return { refusals: [], passing: [], notes: [] };
+  const { config, service } = settings;
+  const refusal = (code: RefusalCode, why: string): Judgement => ({
+    refusals: [new Refusal(code, `${name}: ${why}`, { about: name })],
+    passing: [],
+    notes: [],
+  });
+  if (!facts.active) return refusal("balancer-stopped", "the service is not running; start it first");
+  if (!/(?:^|\/)haproxy$/.test(facts.program))
+    return refusal(
+      "not-haproxy",
+      `the unit ${service} runs ${escapeControls(facts.program)}, not haproxy itself: name the right unit, or declare it as \`kind: command\``,
+    );
+  if (facts.config.files.length === 0)
+    return refusal(
+      "haproxy-unread",
+      `${config} cannot be read (${facts.filesSeen}): correct the path in openshift-masters:loadBalancers`,
+    );
+  const identities = hostNamesIn(withRole(change.stays, "master")).map((host) =>
+    identityAtBalancer(facts, host, change),
+  );
+  const linesOf = (hosts: readonly HostIdentity[]) =>
+    hosts.flatMap((host) => orNothing(() => apiLines(facts.config, host)) ?? []);
+  const own = linesOf(identities);
+  const working = linesOf(identities.filter((host) => !broken.has(host.name)));
+  const down = (facts.stats ?? []).filter(
+    (row) => /^DOWN/.test(row.status) && working.some((one) => isRowOf(row, one)),
+  );
+  const api = apiThroughBalancer(settings, facts);
+  return {
+    refusals: facts.valid
+      ? []
+      : [
+          new Refusal(
+            "haproxy-invalid",
+            `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.validSeen}; repair it first`,
+            { about: name },
+          ),
+        ],
+    passing: [
+      ...down.map(
+        (row) =>
+          new Refusal(
+            "server-down",
+            `${name}: the server ${row.backend}/${row.server} of a master that stays is ${row.status}; repair it first`,
+            { about: `${name} ${row.backend}/${row.server}` },
+          ),
+      ),
+      ...(facts.listening && (facts.through.ready || broken.size === identities.length)
+        ? []
+        : [
+            new Refusal(
+              "api-not-through",
+              `${name}: the API does not answer through it at ${api} (${facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port"}${boundElsewhere(facts, identities, api)}): repair it first, or name where it does in openshift-masters:loadBalancers.${name}.api`,
+              { about: name },
+            ),
+          ]),
+    ],
+    notes: [...maintainedServerNotes(name, facts, own), ...reloadNotes(name, facts)],
+  };
+}
+
+/** Where haproxy takes the requests to the masters, as the files say, if that is elsewhere. */
+function boundElsewhere({ config }: BalancerFacts, hosts: readonly HostIdentity[], api: string): string {
+  const binds = (orNothing(() => bindsFor(config, hosts)) ?? []).filter(({ port }) => port !== undefined);
+  if (binds.length === 0 || binds.some(({ port }) => String(port) === portOfApi(api))) return "";
+  return `; it binds ${binds.map(({ address, port, file, line }) => `${escapeControls(address)}:${port ?? ""} in ${file} line ${line}`).join(", ")}`;
+}
+
+/** A reload forgets what haproxy was told at run time; what the files disable stays out. */
+const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, own: readonly FileEntry[]): string[] =>
+  own
+    .filter((one) => !one.disabled && isMaintained(stats, one))
+    .map(
+      (one) =>
+        `${name}: ${one.server} of ${one.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${one.file} if it is to stay out`,
+    );
+
+/** What cannot be promised there. */
+function reloadNotes(name: string, facts: BalancerFacts): string[] {
+  // measured with 2.6; that older workers do it without `expose-fd listeners` could not be shown
+  const says = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
+  const works = facts.workers || says(/^\s*master-worker\b/m);
+  const byWorkers = works && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
+  const handsOver = byWorkers || says(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
+  return [
+    ...(facts.stats === undefined
+      ? [
+          `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`,
+        ]
+      : []),
+    ...(/^1\.[0-7]\b/.test(facts.version)
+      ? [`${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`]
+      : handsOver
+        ? []
+        : [
+            `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${works ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`,
+          ]),
+  ];
+}
+
+/** Pools that one staying master serves alone, once the others are out: a restart of its API silences them. */
+interface LoneServer {
+  readonly balancer: string;
+  readonly name: string;
+  readonly section: string;
+  readonly risk: string;
+}
+
+function loneServersIn(world: World, change: Change): LoneServer[] {
+  // the only master cannot leave its pools at all, and that is told
+  if (
+    nobodyLeaves(change) ||
+    hostNamesIn(withRole(change.stays, "master")).length === 1 ||
+    change.settings.restart === "later"
+  )
+    return [];
+  return typedEntries(world.balancers).flatMap(([balancer, facts]) => {
+    if (!isReachable(facts)) return [];
+    const leaving = hostNamesIn(change.leaves).map((name) => identityAtBalancer(facts, name, change));
+    return hostNamesIn(withRole(change.stays, "master")).flatMap((name) => {
+      const node = identityAtBalancer(facts, name, change);
+      const sections = orNothing(() => servedAlone(facts.config, node, leaving)) ?? [];
+      return sections.map((section) => ({ balancer, name, section, risk: loneServerRisk(backendOf(section)) }));
+    });
+  });
+}
+
+/** The same change with all of these accepted: what else stands against it. */
+export const acceptingLoneServers = (world: World, change: Change): Change => ({
+  ...change,
+  settings: {
+    ...change.settings,
+    acknowledge: [...change.settings.acknowledge, ...loneServersIn(world, change).map(({ risk }) => risk)],
+  },
+});
+
+/** Judged before anything changes: found at the restart, it would stop every run after the etcd member is gone. */
+export const checkLoneServers: PreflightCheck = (world, change) => {
+  const found = loneServersIn(world, change);
+  const isAccepted = ({ risk }: { readonly risk: string }) => change.settings.acknowledge.includes(risk);
+  return {
+    refusals: found
+      .filter((one) => !isAccepted(one))
+      .map(
+        ({ balancer, name, section, risk }) =>
+          new Refusal(
+            "server-line-needed",
+            `${balancer}: ${name} would be the only master that serves ${section}, which answers nobody while its API restarts: add the line of another master there, or acknowledge \`${risk}\``,
+            { about: `${balancer} ${name} ${section}`, risks: [risk] },
+          ),
+      ),
+    notes: found
+      .filter(isAccepted)
+      .map(({ balancer, name, section }) => `${balancer}: ${section} answers nobody while the API of ${name} restarts`),
+  };
+};

@@ -1,0 +1,84 @@
+/** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease, and restarts that were put off. */
+import type { AuthorityName } from "../archive/archived-authority.ts";
+import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
+import { type PreflightCheck, hostNamesIn, orNothing } from "../change/judgement.ts";
+import { type Change, type World, isAcceptedGone } from "../change/world.ts";
+import { mastersAwaitingRestart } from "../master-config/plan.ts";
+import { describeRemainingLeader, leaseHolders } from "../openshift/cluster/leases.ts";
+import { isReachable } from "../openshift/host/facts.ts";
+import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
+import { hostsInBrief } from "../pages/outline.ts";
+import { escapeControls } from "../text/quote.ts";
+
+/** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
+export const checkGoneHosts: PreflightCheck = (world, change) => ({
+  notes: hostNamesIn(change.leaves)
+    .filter((name) => isAcceptedGone(name, world, change))
+    .map((name) => {
+      const facts = world.hosts[name];
+      const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
+      const skipped = [
+        "its backup",
+        "its drain",
+        skippedHandOver(world, change, name),
+        "moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/",
+        ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
+        "stopping and disabling its node service",
+      ];
+      return `${name} is gone (${why}), as acknowledged, so this is skipped: ${skipped.join(", ")}. ${whenItReturns}`;
+    }),
+});
+
+const whenItReturns =
+  "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers " +
+  "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
+  `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
+
+function skippedHandOver(world: World, change: Change, name: string): string {
+  const taken = (["openshift", "etcd"] as const satisfies readonly AuthorityName[]).flatMap((authority) => {
+    const { handOvers } = custodyOf(world, change, authority);
+    const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
+    return archives
+      .slice(0, 1)
+      .map((one) => ({ what: authorityDetails[authority].what, from: `${one.archive} of ${one.takenAt}` }));
+  });
+  if (taken.length === 0) return "handing over what it holds of the certificate authorities";
+  return `handing over the certificate authorities it holds (${taken.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
+}
+
+/** Who holds the controllers' lease; when that one leaves, another must hold it before the next step. */
+export const checkControllersLease: PreflightCheck = (world, change) => {
+  if (hostNamesIn(change.leaves).length === 0) return {};
+  const { cluster } = world;
+  const leases = isReachable(cluster) ? cluster.controllers : {};
+  const held = leaseHolders(leases);
+  if (held.length === 0) {
+    const why = isReachable(cluster) ? "no object of the cluster names a holder" : escapeControls(cluster.unreachable);
+    return {
+      notes: [
+        `who holds the controllers' lease cannot be told (${why}): once the controllers of a leaving master are off, another must be seen to hold it all the same, or nothing more is done`,
+      ],
+    };
+  }
+  const goes = hostNamesIn(change.leaves).find((name) => describeRemainingLeader(leases, name) !== undefined);
+  const note =
+    goes === undefined
+      ? `the controllers' lease is held by ${held.join(" and ")}, which ${held.length === 1 ? "stays" : "stay"}`
+      : isReachable(world.hosts[goes])
+        ? `the controllers' lease is held by ${goes}, which leaves: once its controllers are off, another master must hold it before the next step`
+        : `the controllers' lease is held by ${goes}, which leaves and cannot be asked: another takes it when it has run out`;
+  return { notes: [note], routine: [note] };
+};
+
+/** With `restart: later` the APIs that stay go on with the old list of etcd's members: left to a person, and harmless as long as nothing answers at the old address. */
+export const checkWaitingRestarts: PreflightCheck = (world, change) => {
+  const hosts = orNothing(() => mastersAwaitingRestart(world, change)) ?? [];
+  if (hosts.length === 0) return {};
+  const gone = hostNamesIn({ ...change.retired, ...change.leaves });
+  const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
+  return {
+    left: [
+      `start no etcd on ${hostsInBrief(gone, change)}: ${apis} would ask it until restarted, which openshift-masters:restart: now does`,
+    ],
+  };
+};

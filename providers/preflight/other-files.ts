@@ -1,0 +1,26 @@
+/** Every edit of a file is tried beforehand, on masters and on nodes. */
+import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
+import { clusterPlans } from "../change/removals.ts";
+import { isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { acceptingLoneServers } from "./load-balancers.ts";
+
+export const checkNodes: PreflightCheck = (world) => ({
+  notes: typedEntries(world.nodes).flatMap(([name, facts]) =>
+    isReachable(facts)
+      ? []
+      : [
+          `the node ${name} cannot be reached (${facts.unreachable}): its flannel endpoints stay as they are until the next \`pulumi up\``,
+        ],
+  ),
+});
+
+/** Every edit is tried now, on what the hosts hold: what cannot be edited is refused before anything is touched. */
+export const checkEdits: PreflightCheck = (world, change) => {
+  const accepting = acceptingLoneServers(world, change);
+  // what could not be asked, what the quorum says, and pools of one server are told above
+  return {
+    refusals: clusterPlans(change)
+      .flatMap((plan) => refusalsFrom(() => plan(world, accepting)))
+      .filter(({ code }) => code !== "removal-unsafe"),
+  };
+};

@@ -1,0 +1,126 @@
+/** Hosts that are others than they were at the last `up`, or that nobody declares any more; and what is accepted of hosts that stay, for the day on which they leave. */
+import { type Judgement, type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
+import type { Change, World } from "../../change/world.ts";
+import { typedEntries } from "../../openshift/host/facts.ts";
+import { allWithRole, hasRole } from "../../openshift/host/roles.ts";
+import { Refusal, refusalTexts } from "../../text/refusal.ts";
+import {
+  type IdentityKind,
+  type LastUp,
+  changedRisk,
+  changedRiskOf,
+  currentIdentities,
+  forgottenBalancerRisk,
+  isChangeAccepted,
+  isNewMaster,
+  undeclaredBalancers,
+} from "../host-identities.ts";
+
+const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
+
+/**
+ * Another machine at a known address is refused whatever is to be done: nothing that is done there would be meant for it. Another member of a master is refused for a removal:
+ * an administrator may have replaced it by hand, and removals count members. Both can be accepted of hosts that stay. For one that leaves there is no such word: what stands
+ * there now would be struck in its place.
+ */
+export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
+  const { known, before } = memory;
+  const seen = typedEntries(currentIdentities(world, change)).filter(([name]) => !isNewMaster(name, change, before));
+  const found = seen.flatMap(([name, is]) =>
+    identityKinds.flatMap((what) =>
+      judgeIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, memory),
+    ),
+  );
+  const told = (what: IdentityKind) => found.filter((one) => one.what === what).map(({ refusal }) => refusal);
+  const removes = hostNamesIn(change.leaves).length > 0;
+  const forgotten = undeclaredBalancers(world, change, known).filter(
+    (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
+  );
+  const pools = forgotten.map(
+    (name) =>
+      new Refusal(
+        "balancer-forgotten",
+        `the load balancer ${name} is no longer declared, so its pools would keep ${hostNamesIn(change.leaves).join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
+        { about: name, risks: [forgottenBalancerRisk(name)] },
+      ),
+  );
+  // accepted, and so already: the next wrong host would pass
+  const needless = seen.flatMap(([name, is]) =>
+    identityKinds.flatMap((what) => {
+      const risk = changedRiskOf(what, name);
+      const accepting = change.settings.acknowledge.filter((one) => one === risk || one.startsWith(`${risk}:`));
+      return is[what] !== undefined && is[what] === known[name]?.[what]
+        ? accepting.map((one) => `\`${one}\` is acknowledged and needed no more: take it out of acknowledge`)
+        : [];
+    }),
+  );
+  return {
+    refusals: [...told("machine"), ...(removes ? [...told("member"), ...pools] : [])],
+    passing: [],
+    notes: [...(removes ? [] : refusalTexts(told("member"))), ...needless],
+  };
+}
+
+/** Risks of one host's removal. */
+const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
+
+/** Of a host that stays they accept nothing today, and would accept it unasked when it leaves. */
+export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, settings }) => ({
+  notes: settings.acknowledge.flatMap((risk) => {
+    const [, name = ""] = removalRisk.exec(risk) ?? [];
+    return hasRole(stays, name, "master")
+      ? [
+          `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or nobody is asked when it leaves`,
+        ]
+      : [];
+  }),
+});
+
+interface ComparedIdentity {
+  readonly name: string;
+  readonly what: IdentityKind;
+  readonly was: string | undefined;
+  readonly is: string | undefined;
+}
+
+function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
+  if (was === undefined || is === undefined || was === is) return [];
+  const leaves = name in change.leaves;
+  if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
+  const address = allWithRole(change, "master", "etcd")[name];
+  const at = address === undefined ? name : `${name} (${address})`;
+  const risk = changedRiskOf(what, name);
+  const { acknowledge } = change.settings;
+  const isSpent = acknowledge.includes(risk);
+  const wanted = isSpent ? `${risk}:${is.slice(0, 8)}` : risk;
+  const accept = isSpent
+    ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${wanted}\``
+    : `acknowledge \`${wanted}\` until the next \`pulumi up\` is through`;
+  const ids = `${what === "machine" ? "its machine id" : "its id"} is ${is}, and was ${was}`;
+  const subject =
+    what === "machine"
+      ? `${at} is another machine than at the last \`pulumi up\`: ${ids}`
+      : `the etcd member of ${at} is another than at the last \`pulumi up\`: ${ids}`;
+  const code = changedRisk[what];
+  if (leaves)
+    return [
+      { what, refusal: new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name }) },
+    ];
+  const text =
+    what === "machine"
+      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${accept}`
+      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${accept}`;
+  return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
+}
+
+/**
+ * The way to retire what took the place of a master whose line was deleted.
+ * @param what it is accepted by, once its line is back
+ */
+export function replacementRemedy(name: string, { leaves }: Change, what: readonly IdentityKind[]): string {
+  const risks = what.map((one) => `\`${changedRiskOf(one, name)}\``).join(" and ");
+  return (
+    `It is not retired in the place of the one before. Put \`${name}: { address: ${leaves[name]?.address ?? ""} }\` back below openshift-masters:masters and run \`pulumi up\`` +
+    `${risks === "" ? "" : ` with ${risks} acknowledged`}; if it is to go, delete the line again then`
+  );
+}

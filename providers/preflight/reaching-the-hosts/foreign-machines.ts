@@ -1,0 +1,42 @@
+/** A machine at the address of a host that leaves is touched only where it is that host. */
+import type { RememberedHosts } from "../../change/known-host.ts";
+import type { Change, World } from "../../change/world.ts";
+import { isReachable } from "../../openshift/host/facts.ts";
+import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
+
+/** The same world, in which a leaving host that is another machine than the state knows, or serves something else by now, cannot be reached. */
+export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
+  const others = Object.keys(change.leaves).flatMap((name): [string, { unreachable: string }][] => {
+    const facts = world.hosts[name];
+    const why = isReachable(facts) ? whyForeign(name, facts, { world, change, known }) : undefined;
+    return why === undefined ? [] : [[name, { unreachable: why }]];
+  });
+  return others.length === 0 ? world : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(others) } };
+}
+
+interface MachineQuestion {
+  readonly world: World;
+  readonly change: Change;
+  readonly known: RememberedHosts;
+}
+
+function whyForeign(name: string, facts: MasterFacts, { world, change, known }: MachineQuestion): string | undefined {
+  const address = change.leaves[name]?.address ?? name;
+  const other = differingMachine(facts.identity.machineId, known[name]?.machine);
+  if (other !== undefined) return `at ${address} answers another machine: ${other}`;
+  return isSwitchedOff(facts) || isKnownToCluster(name, world, change)
+    ? undefined
+    : `at ${address} something is at work that the cluster does not know`;
+}
+
+/** As a retirement leaves it. */
+const isSwitchedOff = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
+  !pods.includes("apiserver.yaml") && listeners.length === 0 && nodeService?.active !== true;
+
+/** What cannot be told counts as yes: then nothing is done anyway. */
+function isKnownToCluster(name: string, world: World, change: Change): boolean {
+  if (isTraceUnknown(world, change)) return true;
+  const { members, node, serves } = clusterTraceOf(name, world, change);
+  return members.length > 0 || node !== undefined || serves;
+}

@@ -1,0 +1,130 @@
+/** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
+import { type PreflightCheck, hostNamesIn, trueUnlessRefused } from "../../change/judgement.ts";
+import { memberOfHost, stayingEtcd } from "../../change/members.ts";
+import { isLeftInCluster } from "../../change/removals.ts";
+import { type Change, type World, isAcceptedGone } from "../../change/world.ts";
+import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { masterPaths } from "../../openshift/host/paths.ts";
+import { asMasters, hasRole, withRole } from "../../openshift/host/roles.ts";
+import { escapeControls } from "../../text/quote.ts";
+import { Refusal } from "../../text/refusal.ts";
+import { brokenHosts, orRetireInstead } from "../broken-hosts.ts";
+import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
+
+export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
+  refusals: [
+    ...hostNamesIn(withRole(change.stays, "master", "etcd")).flatMap((name) => {
+      const facts = world.hosts[name];
+      const isMaster = hasRole(change.stays, name, "master");
+      if (facts === undefined || !isReachable(facts))
+        return [
+          new Refusal(
+            "host-unreachable",
+            `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}`,
+            { about: name },
+          ),
+        ];
+      return [
+        ...(hasRole(change.stays, name, "etcd") ? refuseIllMember(name, world, change, before) : []),
+        ...facts.unreadable.map(
+          (why) =>
+            new Refusal("file-unreadable", `${name}: ${why}, so it cannot be edited`, { about: `${name} ${why}` }),
+        ),
+        ...(isMaster && facts.files.masterConfig === undefined
+          ? [
+              new Refusal(
+                "master-config-missing",
+                `${name}: ${masterPaths.masterConfig} is not there: is this a master of OpenShift 3.11?`,
+                { about: name },
+              ),
+            ]
+          : []),
+        ...refuseSharedMachine(world, name, change),
+      ];
+    }),
+  ],
+  passing: hostNamesIn(withRole(change.stays, "master")).flatMap((name) => {
+    const facts = world.hosts[name];
+    // without its own etcd a master is broken as a whole, and that is told
+    if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
+    return [
+      new Refusal("api-not-ready", `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`, {
+        about: name,
+      }),
+    ];
+  }),
+});
+
+/** Each pair once: of two that stay the one that comes first in the alphabet tells it. */
+function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
+  const own = world.hosts[name];
+  const id = isReachable(own) ? own.identity.machineId : "";
+  const staying = withRole(change.stays, "master", "etcd");
+  return typedEntries(world.hosts).flatMap(([other, facts]) =>
+    other !== name &&
+    (other > name || !(other in staying)) &&
+    id !== "" &&
+    isReachable(facts) &&
+    facts.identity.machineId === id
+      ? [
+          new Refusal(
+            "one-machine",
+            `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,
+            { about: `${name} ${other}` },
+          ),
+        ]
+      : [],
+  );
+}
+
+export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
+  const silent = hostNamesIn(change.leaves).flatMap((name) => {
+    const facts = world.hosts[name];
+    if (facts === undefined || isReachable(facts) || isAcceptedGone(name, world, change)) return [];
+    return [{ name, why: facts.unreachable, needed: isStillNamed(name, world, change, before) }];
+  });
+  return {
+    refusals: silent
+      .filter(({ needed }) => needed)
+      .map(
+        ({ name, why }) =>
+          new Refusal(
+            "leaving-unreachable",
+            `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`,
+            { about: name, risks: [`host-gone:${name}`] },
+          ),
+      ),
+    notes: silent
+      .filter(({ name, needed }) => !needed && name in (before ?? {}))
+      .map(
+        ({ name, why }) =>
+          `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, as a state that is older than that cannot know`,
+      ),
+  };
+};
+
+/** A host that was retired earlier need not answer any more, once neither etcd nor the cluster knows it. */
+export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {
+  const members = stayingEtcd(world, change)?.etcd.members ?? [];
+  const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
+  const isNode = !isReachable(world.cluster) || world.cluster.nodes.some((node) => node.name === name);
+  if (isMember || isNode) return true;
+  const address = change.leaves[name]?.address ?? name;
+  return name in (before ?? {}) && isLeftInCluster(world, { ...change, leaves: asMasters({ [name]: address }) });
+}
+
+/** One cause keeps all of them silent: the key, the link, this machine. Whatever else could be said follows from it. */
+export function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
+  const hosts = [
+    ...hostNamesIn(withRole(change.stays, "master")).map((name) => world.hosts[name]),
+    ...Object.values(world.balancers),
+  ];
+  const causes = new Set(hosts.map((facts) => (facts === undefined || isReachable(facts) ? "" : facts.unreachable)));
+  const [cause = ""] = causes;
+  return hosts.length < 2 || causes.size > 1 || cause === ""
+    ? undefined
+    : new Refusal(
+        "nobody-answers",
+        `none of the ${hosts.length} hosts that stay can be reached: ${escapeControls(cause)}`,
+      );
+}

@@ -1,0 +1,58 @@
+/** The line of a retired master is put back: one reason, whatever the host shows. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { World } from "../../../providers/change/world.ts";
+import { preflight } from "../../../providers/preflight/resource.ts";
+import {
+  changeWithout,
+  healthyWorld,
+  master,
+  masterAddress,
+  mastersOf,
+  memberIdOf,
+  probedAt,
+  unreachable,
+  withEtcd,
+  withMaster,
+} from "../../change/world.ts";
+import { inTexts } from "../judged.ts";
+
+const m3 = master(3);
+const change = changeWithout(4, []);
+const four = healthyWorld(4);
+/** Three masters that work, and one that etcd has no more. */
+const withoutFourthMember = withEtcd(four, ({ members }) => ({
+  members: members.filter(({ id }) => id !== memberIdOf(3)),
+}));
+const olds = (known: object) => ({ masters: mastersOf(3), retired: { [m3]: masterAddress(3) }, known });
+const judged = (world: World, known: object) =>
+  inTexts(preflight.judge(world, change, mastersOf(3), olds(known))).refusals;
+
+const noEtcdThere = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+const worlds: [string, World][] = [
+  [
+    "it is as its retirement left it",
+    withMaster(withoutFourthMember, m3, { ...noEtcdThere, pods: [], disabledPods: ["apiserver.yaml"], listeners: [] }),
+  ],
+  [
+    "it was dead and woke up: its API and controllers work, its etcd was told to go",
+    withMaster(withoutFourthMember, m3, noEtcdThere),
+  ],
+  ["it is off", unreachable(withoutFourthMember, m3)],
+];
+
+describe("the line of a retired master is put back", () => {
+  for (const [what, world] of worlds)
+    it(what, () =>
+      assert.deepEqual(judged(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
+        `${m3} was retired on 2023-11-15, and its line alone does not make it a master again: delete the line and run \`pulumi up\`; or wipe the host, let openshift-ansible set it up as a new master, and declare it then (docs/retired-host.md#when-it-comes-back)`,
+      ]),
+    );
+  it("an earlier release retired it, and kept no time", () =>
+    assert.match(
+      judged(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
+      /^master-3\S+ was retired earlier, /,
+    ));
+  it("it was set up anew, and is a member of etcd: it is taken as a new one", () =>
+    assert.deepEqual(judged(four, {}), []));
+});

@@ -10,7 +10,7 @@ const effectful = [
   "providers/chain.ts",
 ];
 /** What the engine is told, and how it calls. */
-const engineSide = ["providers/{dynamic,runtime}.ts", "providers/lifecycle/{lifecycle,provider,voice}.ts"];
+const engineSide = ["providers/{dynamic,runtime}.ts", "providers/lifecycle/{lifecycle,provider}.ts"];
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",
@@ -93,6 +93,15 @@ export default defineConfig(
   {
     files: pureInRemote,
     rules: { "no-restricted-imports": ["error", { patterns: [...effects, neighbours] }] },
+  },
+  {
+    files: ["providers/**", "components/**", "commands/**"],
+    rules: { "no-underscore-dangle": "error" },
+  },
+  {
+    // the only file that may use private parts of a library
+    files: ["providers/remote/library-internals.ts"],
+    rules: { "no-underscore-dangle": "off", "no-restricted-imports": "off" },
   },
   {
     // what is serialized into the state knows no types, and no import that Pulumi would have to follow

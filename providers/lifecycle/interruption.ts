@@ -1,18 +1,10 @@
-/**
- * Ctrl-C. The engine then asks its providers to cancel, begins no further resource, and waits for the one in hand. Pulumi's own server of dynamic providers answers
- * that request by doing nothing; so it is heard where requests arrive.
- */
+/** Ctrl-C: the engine asks its providers to cancel and waits for the current resource, which ends after its step. */
+import { onCancelRequest } from "../remote/library-internals.ts";
 import { engineAddress } from "../remote/machine/engine.ts";
 
 /** The step in hand was finished, and no other is begun. */
 export class Interrupted extends Error {
   override readonly name = "Interrupted";
-}
-
-const cancelRequest = "/pulumirpc.ResourceProvider/Cancel";
-
-interface GrpcServer {
-  _retrieveHandler?: (this: GrpcServer, path: string) => unknown;
 }
 
 export class Interruption {
@@ -26,24 +18,12 @@ export class Interruption {
    */
   constructor(heard: () => void, stopped: () => void) {
     this.#stopped = stopped;
-    if (engineAddress() !== undefined) void this.#listen(heard);
-  }
-
-  async #listen(heard: () => void): Promise<void> {
-    const grpc = await import("@grpc/grpc-js");
-    const server = (grpc.Server as unknown as { prototype: GrpcServer }).prototype;
-    const retrieve = server._retrieveHandler;
-    // another version of the library: the run ends after the resource in hand, as Pulumi has it
-    if (typeof retrieve !== "function") return;
-    const hear = (path: string): void => {
-      if (path !== cancelRequest || this.#isAsked) return;
+    if (engineAddress() === undefined) return;
+    void onCancelRequest(() => {
+      if (this.#isAsked) return;
       this.#isAsked = true;
       heard();
-    };
-    server._retrieveHandler = function (path) {
-      hear(path);
-      return retrieve.call(this, path);
-    };
+    });
   }
 
   /** Asked before each step. @throws Interrupted when no further step may begin */

@@ -7,16 +7,16 @@ import type { Change, World } from "../change/world.ts";
 import type { ClusterProof } from "../cluster-proof/steps.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
+import { planDocument, planHash } from "../pages/document.ts";
 import { endPage } from "../pages/end-page.ts";
 import { roundDuration } from "../pages/layout.ts";
-import { planDocument, planHash } from "../pages/document.ts";
 import { type Plan, type PlannedPart, leftUndone, neverAgain, outlineOf, standingNow } from "../pages/outline.ts";
 import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
 import type { Refusal } from "../text/refusal.ts";
-import { refusalUnlessApproved, planVariable } from "./approval.ts";
+import { planVariable, refusalUnlessApproved } from "./approval.ts";
+import { EngineLog } from "./engine-log.ts";
 import { usualSeconds } from "./usual-seconds.ts";
-import { EngineLog } from "./voice.ts";
 
 /** A resource's steps, and whether they will be done. */
 interface ShownPart extends PlannedPart {

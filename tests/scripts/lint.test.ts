@@ -98,6 +98,12 @@ test("what works on hosts does not speak to the engine", async () => {
     assert.deepEqual(await complaints(file, text), []);
 });
 
+test("one file may use private parts of a library", async () => {
+  const text = `export const a = (client: { _sock: number }): number => client._sock;\n`;
+  assert.match((await complaints("providers/remote/ssh/connection.ts", text)).join("\n"), /no-underscore-dangle/);
+  assert.deepEqual(await complaints("providers/remote/library-internals.ts", text), []);
+});
+
 test("typed rules are at work on every TypeScript file", async () => {
   const text = `export function a(): void {\n  Promise.resolve();\n}\n`;
   for (const file of ["providers/text/quote.ts", "tools/say.ts", "tests/scripts/lint.test.ts"])

@@ -1,7 +1,7 @@
 /** One SSH connection, and who may use it. */
 import { performance } from "node:perf_hooks";
-import type { Duplex } from "node:stream";
 import type { Client } from "ssh2";
+import { destroySshSocket } from "../library-internals.ts";
 
 /** sshd allows 10 sessions a connection (MaxSessions); two are kept free. */
 const mostChannels = 8;
@@ -64,7 +64,7 @@ export class SshConnection {
     if (this.#busy > 0 || this.lost !== undefined || performance.now() - this.#used < seconds * 1000) return;
     this.#lose(new Error("nobody used it, so it was closed"));
     this.client.end();
-    setTimeout(() => tear(this.client), 2000).unref();
+    setTimeout(() => destroySshSocket(this.client), 2000).unref();
   }
 
   /** Ends the connection as a broken link does. */
@@ -80,7 +80,7 @@ export class SshConnection {
         resolve();
         return;
       }
-      const hurry = setTimeout(() => tear(this.client), 2000);
+      const hurry = setTimeout(() => destroySshSocket(this.client), 2000);
       this.onLost(() => {
         clearTimeout(hurry);
         resolve();
@@ -88,9 +88,4 @@ export class SshConnection {
       this.client.end();
     });
   }
-}
-
-/** ssh2's own `destroy` does nothing after `end`: a host that hangs, or is cut off, would keep this process for a quarter of an hour. */
-function tear(client: Client): void {
-  (client as unknown as { _sock?: Duplex })._sock?.destroy();
 }

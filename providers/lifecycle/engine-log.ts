@@ -2,9 +2,9 @@
  * How the program speaks to people: through the engine, told where it is. What a provider merely prints would stand twice, each line behind the name of the
  * stack. Without an engine everything is printed.
  */
-import type * as pulumi from "@pulumi/pulumi";
-import { engineAddress } from "../remote/machine/engine.ts";
+import { type EngineLogger, connectEngineLog } from "../remote/library-internals.ts";
 import { type EngineCommand, engineCommand } from "../remote/machine/engine-command.ts";
+import { engineAddress } from "../remote/machine/engine.ts";
 import { escapeControls } from "../text/quote.ts";
 
 /** Characters of one message; the engine's limit is 4 MiB. */
@@ -13,7 +13,7 @@ const longestMessage = 1_000_000;
 export class EngineLog {
   readonly #engine: string | undefined;
   readonly command: EngineCommand;
-  #sdk: Promise<typeof pulumi> | undefined;
+  #logger: Promise<EngineLogger> | undefined;
 
   constructor(engine = engineAddress()) {
     this.#engine = engine;
@@ -51,18 +51,8 @@ export class EngineLog {
   }
 
   async #log(urn: string, text: string, ephemeral: boolean): Promise<void> {
-    this.#sdk ??= this.#connected();
-    const { log, output } = await this.#sdk;
-    // the engine ends at a URN that is none
-    const beside = { urn: output(urn.startsWith("urn:pulumi:") ? urn : "") } as unknown as pulumi.Resource;
-    await log.info(escapeControls(text, true), beside, 0, ephemeral);
-  }
-
-  /** The SDK's own log, which the provider's process does not tell where the engine is. */
-  async #connected(): Promise<typeof pulumi> {
-    const sdk = await import("@pulumi/pulumi");
-    sdk.runtime.resetOptions(sdk.getProject(), "", -1, this.#engine ?? "", "", false, "");
-    return sdk;
+    const log = await (this.#logger ??= connectEngineLog(this.#engine ?? ""));
+    await log(urn, escapeControls(text, true), ephemeral);
   }
 }
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planInventory } from "../providers/ansible-inventory/plan.ts";
-import { planAuthority } from "../providers/certificate-authority/plan.ts";
 import { memberOfHost, membersFitting, observedMembers } from "../providers/change/members.ts";
 import { clusterPlans } from "../providers/change/removals.ts";
 import { diffOf, editsOfStep } from "../providers/change/show.ts";
@@ -12,22 +11,20 @@ import { planSnapshot } from "../providers/etcd-snapshot/plan.ts";
 import { planFlannel } from "../providers/flannel-network/plan.ts";
 import { planBalancer } from "../providers/load-balancer-pool/plan.ts";
 import { planBackups } from "../providers/master-backup/plan.ts";
-import { planMasterConfig, mastersAwaitingRestart } from "../providers/master-config/plan.ts";
+import { mastersAwaitingRestart, planMasterConfig } from "../providers/master-config/plan.ts";
 import { planDrain } from "../providers/node-drain/plan.ts";
 import { planNodeRemoval } from "../providers/node-removal/plan.ts";
 import { decideRemovals } from "../providers/openshift/etcd/quorum.ts";
 import { HaproxyConfig } from "../providers/openshift/haproxy/config.ts";
 import { canSetState } from "../providers/openshift/haproxy/switch.ts";
 import { type ServiceFacts, isReachable } from "../providers/openshift/host/facts.ts";
-import { type Role, withRole, asMasters, addressesOf } from "../providers/openshift/host/roles.ts";
-import { planEndpoints } from "../providers/service-endpoints/plan.ts";
+import { type Role, addressesOf, asMasters, withRole } from "../providers/openshift/host/roles.ts";
+import { planEndpoints, withdrawCommands } from "../providers/service-endpoints/plan.ts";
 import type { Settings } from "../providers/settings.ts";
-import { withdrawCommands } from "../providers/service-endpoints/plan.ts";
 import { planStaticPods } from "../providers/static-pods/plan.ts";
 import { Refusal, Unanswered } from "../providers/text/refusal.ts";
+import { chainPlanners } from "./change/chain-planners.ts";
 import {
-  masterAddress,
-  worldAfter,
   configuredAt,
   etcdConfText,
   etcdManifestText,
@@ -35,13 +32,14 @@ import {
   flanneldText,
   haproxyText,
   healthyWorld,
-  memberIdOf,
   inventoryOfFile,
   inventoryText,
   master,
+  masterAddress,
   masterConfigText,
   masterEnvText,
   mastersOf,
+  memberIdOf,
   probedAt,
   removalPlanOf,
   startedAt,
@@ -49,29 +47,16 @@ import {
   unreachable,
   withBalancer,
   withCluster,
-  withMasterConfig,
   withEtcd,
   withFile,
   withMaster,
+  withMasterConfig,
   withNode,
+  worldAfter,
 } from "./change/world.ts";
 import { judgeInTexts as judge } from "./preflight/judged.ts";
 
 const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.example.com"];
-/** The planners that find out what is left; a backup is due whatever the hosts show. */
-const plannersInOrder: readonly [name: string, plan: Planner][] = [
-  ["CertificateAuthority", planAuthority],
-  ["LoadBalancerPool lb-0", planBalancer(lb0)],
-  ["LoadBalancerPool lb-1", planBalancer(lb1)],
-  ["NodeDrain", planDrain],
-  ["StaticPods", planStaticPods],
-  ["EtcdMembership", planMembership],
-  ["MasterConfig", planMasterConfig],
-  ["FlannelNetwork", planFlannel],
-  ["ServiceEndpoints", planEndpoints],
-  ["NodeRemoval", planNodeRemoval],
-  ["AnsibleInventory", planInventory],
-];
 const briefSteps = (steps: readonly Step[]): string[] => steps.map((step) => `${step.do} ${step.host}`);
 const only = (steps: readonly Step[]): Step => {
   const [step, ...more] = steps;
@@ -323,7 +308,7 @@ describe("4→3: each planner's steps", () => {
   });
 
   it("every edit carries the text and the hash that were read, and its diff has both", () => {
-    for (const [, plan] of plannersInOrder)
+    for (const [, plan] of chainPlanners)
       for (const edit of plan(world, change).flatMap(editsOfStep)) {
         assert.deepEqual(edit.before, fileFactsOf(edit.before.path, edit.before.text));
         assert.match(diffOf(edit), /^-/m);
@@ -331,7 +316,7 @@ describe("4→3: each planner's steps", () => {
   });
 
   it("nothing of it is on the leaving host but its own pods and services", () => {
-    const steps = plannersInOrder.flatMap(([, plan]) => plan(world, change)).filter((step) => step.host === master(3));
+    const steps = chainPlanners.flatMap(([, plan]) => plan(world, change)).filter((step) => step.host === master(3));
     assert.deepEqual(
       steps.map((step) => step.do),
       ["disable-manifest", "disable-manifest", "disable-manifest", "stop-node-service"],
@@ -352,7 +337,7 @@ describe("a host that leaves does so in its roles", () => {
   for (const [role, ...planners] of own)
     it(`${role}: work for ${planners.join(", ")}; others only take its name out of files`, () =>
       assert.deepEqual(
-        plannersInOrder
+        chainPlanners
           .filter(([, plan]) => stepsIn(plan, [role]).length > stepsIn(plan, []).length)
           .map(([name]) => name),
         planners,
@@ -362,7 +347,7 @@ describe("a host that leaves does so in its roles", () => {
 describe("nothing leaves: nothing to do", () => {
   for (const count of [1, 3, 4]) {
     const { world, change } = removalPlanOf(count, []);
-    for (const [name, plan] of plannersInOrder)
+    for (const [name, plan] of chainPlanners)
       it(`${name} of ${count}`, () => assert.deepEqual(plan(world, change), []));
   }
   it("not even for a hand-made mess: that is drift of nobody who leaves", () => {
@@ -374,7 +359,7 @@ describe("nothing leaves: nothing to do", () => {
       () => "",
     );
     assert.deepEqual(
-      plannersInOrder.flatMap(([, plan]) => plan(mess, change)),
+      chainPlanners.flatMap(([, plan]) => plan(mess, change)),
       [],
     );
   });
@@ -389,16 +374,16 @@ describe("what is already so is no step", () => {
   it("once a resource's steps are done it has none, and no other has more than before", () => {
     const { world: start, change } = run(4, [3], 3);
     let world = start;
-    for (const [name, plan] of plannersInOrder) {
-      const before = plannersInOrder.map(([, each]) => briefSteps(each(world, change)));
+    for (const [name, plan] of chainPlanners) {
+      const before = chainPlanners.map(([, each]) => briefSteps(each(world, change)));
       world = settled(world, plan(world, change));
       assert.deepEqual(plan(world, change), [], name);
-      for (const [at, [other, each]] of plannersInOrder.entries())
+      for (const [at, [other, each]] of chainPlanners.entries())
         for (const step of briefSteps(each(world, change)))
           assert.ok(before[at]?.includes(step), `${name} made ${other} plan ${step}`);
     }
     assert.deepEqual(
-      plannersInOrder.flatMap(([, plan]) => plan(world, change)),
+      chainPlanners.flatMap(([, plan]) => plan(world, change)),
       [],
     );
   });
@@ -410,7 +395,7 @@ describe("what is already so is no step", () => {
     ] as const) {
       const { world: start, change } = run(count, [...leaving], 1);
       let world = start;
-      for (const [name, plan] of plannersInOrder) {
+      for (const [name, plan] of chainPlanners) {
         const all = plan(world, change);
         for (const [at, step] of all.entries()) {
           // one edit takes every leaving host out, and the restart behind it is found by the age of the process
@@ -423,7 +408,7 @@ describe("what is already so is no step", () => {
         }
       }
       assert.deepEqual(
-        plannersInOrder.flatMap(([, plan]) => plan(world, change)),
+        chainPlanners.flatMap(([, plan]) => plan(world, change)),
         [],
       );
     }
@@ -879,11 +864,7 @@ describe("several leave: the dead before the living, the leader last", () => {
 describe("the leaving host is gone, and that is acknowledged", () => {
   const { world: whole, change } = removalPlanOf(4, [3], [`host-gone:${master(3)}`]);
   const world = unreachable(whole, master(3));
-  const plans: [string, Planner][] = [
-    ["MasterBackup", planBackups],
-    ["EtcdSnapshot", planSnapshot],
-    ...plannersInOrder,
-  ];
+  const plans: [string, Planner][] = [["MasterBackup", planBackups], ["EtcdSnapshot", planSnapshot], ...chainPlanners];
 
   for (const [name, plan] of plans)
     it(`${name}: nothing on it, everything else as ever`, () => {
@@ -1109,11 +1090,13 @@ describe("what could not be asked is not done", () => {
 
   const local = { freeForArchive: undefined, keyFlaw: undefined };
   const nothing: World = { hosts: {}, balancers: {}, nodes: {}, inventory: refused, cluster: refused, local };
-  for (const [name, plan] of plannersInOrder)
+  for (const [name, plan] of chainPlanners)
     it(`nobody leaves, nobody need be asked: ${name}`, () =>
       assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
   it("the planners that name what is left of a host are the chain's but for the drain and the static pods", () => {
-    const cluster = plannersInOrder.filter(([, plan]) => ![planAuthority, planDrain, planStaticPods].includes(plan));
+    const cluster = chainPlanners.filter(
+      ([name]) => !["CertificateAuthority", "NodeDrain", "StaticPods"].includes(name),
+    );
     assert.deepEqual(
       clusterPlans(change).map((plan) => briefSteps(plan(world, change))),
       cluster.map(([, plan]) => briefSteps(plan(world, change))),

@@ -1,23 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planInventory } from "../../providers/ansible-inventory/plan.ts";
 import type { ArchivedAuthority } from "../../providers/archive/archived-authority.ts";
-import { planAuthority } from "../../providers/certificate-authority/plan.ts";
 import type { Change, World } from "../../providers/change/world.ts";
-import { planMembership } from "../../providers/etcd-membership/plan.ts";
-import { planFlannel } from "../../providers/flannel-network/plan.ts";
-import { planBalancer } from "../../providers/load-balancer-pool/plan.ts";
-import { planMasterConfig } from "../../providers/master-config/plan.ts";
-import { planDrain } from "../../providers/node-drain/plan.ts";
-import { planNodeRemoval } from "../../providers/node-removal/plan.ts";
 import { type QuorumState, quorum } from "../../providers/openshift/etcd/quorum.ts";
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
 import { toleranceInWords } from "../../providers/preflight/etcd/quorum.ts";
-import { planEndpoints } from "../../providers/service-endpoints/plan.ts";
-import { planStaticPods } from "../../providers/static-pods/plan.ts";
+import { chainPlanners } from "../change/chain-planners.ts";
 import {
   archivedAuthorityOf,
   authorityFactsAt,
@@ -67,19 +58,6 @@ const leaseOf = (n: number): string => `the controllers' lease is held by ${mast
 /** What the rehearsed drain of a healthy world's master is told to do. */
 const drained = (name: string): string =>
   `${name}: the drain moves 1 pod (default/router-1-abcde) and deletes 1 that ended (default/build-1-build), with logs and local data; it leaves 1 pod of daemon sets and 1 static pod where they are`;
-const chainPlanners = [
-  planAuthority,
-  planBalancer(lb0),
-  planBalancer(lb1),
-  planDrain,
-  planStaticPods,
-  planMembership,
-  planMasterConfig,
-  planFlannel,
-  planEndpoints,
-  planNodeRemoval,
-  planInventory,
-];
 const pod = (over: object) => ({
   namespace: "shop",
   name: "till",
@@ -1052,7 +1030,7 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
       const { change } = removalPlanOf(count, leaving);
       let world = healthyWorld(count, Object.keys(change.leaves), leader);
       let steps = 0;
-      for (const plan of chainPlanners)
+      for (const [, plan] of chainPlanners)
         for (const step of plan(world, change)) {
           assert.deepEqual(refusals(world, change, mastersOf(count)), [], `before ${step.do} on ${step.host}`);
           world = worldAfter(world, step);

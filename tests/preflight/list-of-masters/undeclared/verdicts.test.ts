@@ -1,15 +1,8 @@
 /** Adoption without a state, with a master that nobody declares: whole, half retired in every way there is, or something else altogether. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planInventory } from "../../../../providers/ansible-inventory/plan.ts";
 import type { KeptFile, UndeclaredFacts } from "../../../../providers/change/undeclared-facts.ts";
 import type { Change, Planner, World } from "../../../../providers/change/world.ts";
-import { planMembership } from "../../../../providers/etcd-membership/plan.ts";
-import { planFlannel } from "../../../../providers/flannel-network/plan.ts";
-import { planBalancer } from "../../../../providers/load-balancer-pool/plan.ts";
-import { planMasterConfig } from "../../../../providers/master-config/plan.ts";
-import { planDrain } from "../../../../providers/node-drain/plan.ts";
-import { planNodeRemoval } from "../../../../providers/node-removal/plan.ts";
 import { isReachable } from "../../../../providers/openshift/host/facts.ts";
 import { addressesOf, asMasters, withRole } from "../../../../providers/openshift/host/roles.ts";
 import {
@@ -17,8 +10,7 @@ import {
   judgeUndeclared,
   undeclaredToVisit,
 } from "../../../../providers/preflight/list-of-masters/undeclared/verdicts.ts";
-import { planEndpoints } from "../../../../providers/service-endpoints/plan.ts";
-import { planStaticPods } from "../../../../providers/static-pods/plan.ts";
+import { chainPlanners } from "../../../change/chain-planners.ts";
 import {
   changeWithout,
   fileFactsOf,
@@ -44,18 +36,9 @@ const m3 = master(3);
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const config = "/etc/haproxy/haproxy.cfg";
 
-/** The chain's own order, without what only reads. */
-const plannersByPart: Readonly<Record<string, Planner>> = {
-  lb0: planBalancer(lb0),
-  lb1: planBalancer(lb1),
-  drain: planDrain,
-  pods: planStaticPods,
-  etcd: planMembership,
-  config: (world, change) => [...planMasterConfig(world, change), ...planFlannel(world, change)],
-  endpoints: planEndpoints,
-  node: planNodeRemoval,
-  inventory: planInventory,
-};
+const [pool0, pool1] = ["LoadBalancerPool lb-0", "LoadBalancerPool lb-1"];
+/** The last master holds no certificate authority. */
+const plannersByPart = Object.fromEntries(chainPlanners.filter(([name]) => name !== "CertificateAuthority"));
 const chainParts = Object.keys(plannersByPart);
 const retirement = changeWithout(4, [3]);
 /** Three are declared, and there is no state. */
@@ -90,7 +73,7 @@ function after4(
   const world = chainParts
     .filter((part) => done.includes(part))
     .reduce((so, part) => {
-      const balancer = { lb0, lb1 }[part];
+      const balancer = { [pool0]: lb0, [pool1]: lb1 }[part];
       const facts = balancer === undefined ? undefined : so.balancers[balancer];
       if (balancer !== undefined && isReachable(facts))
         kept[balancer] = [
@@ -154,8 +137,8 @@ describe("every set of places that it is gone from", () => {
   const sets = Array.from({ length: 2 ** chainParts.length }, (_, bits) =>
     chainParts.filter((_part, n) => (bits >> n) & 1),
   );
-  /** The Node is cordoned, and the kubernetes service without it, where its API is off: 128 sets are enough. */
-  const goTogether = ["drain", "pods", "endpoints"];
+  /** The Node is cordoned, and the kubernetes service without it, where its API is off: 256 sets are enough. */
+  const goTogether = ["NodeDrain", "StaticPods", "ServiceEndpoints"];
   const grid = sets.filter((done) => [0, 3].includes(goTogether.filter((part) => done.includes(part)).length));
   const counted = { leaves: 0, refused: 0, told: 0, nothing: 0 };
   for (const size of chainParts.keys())
@@ -167,7 +150,8 @@ describe("every set of places that it is gone from", () => {
         const ended = runUp(world, adoption());
         const why = `${done.join()}: ${verdict?.says ?? "nothing"}: ${verdict?.text ?? ""}: ${ended.refusals.join("; ")}`;
         // nothing ends there any more when its manifest goes
-        const runsAlone = done.includes("node") && !(done.includes("pods") && done.includes("etcd"));
+        const runsAlone =
+          done.includes("NodeRemoval") && !(done.includes("StaticPods") && done.includes("EtcdMembership"));
         if (verdict?.says === "leaves" && runsAlone) {
           assert.match(ended.refusals.join("\n"), /^the node service of .* is not running.*$/, why);
           assert.equal(ended.world, world, why);
@@ -183,7 +167,7 @@ describe("every set of places that it is gone from", () => {
     assert.deepEqual(judgeUndeclared(adopted(chainParts), adoption()), []);
     assert.deepEqual(undeclaredToVisit(adopted(chainParts), adoption()), {});
   });
-  it("most are finished", () => assert.ok(counted.leaves > 80, JSON.stringify(counted)));
+  it("most are finished", () => assert.ok(counted.leaves > 160, JSON.stringify(counted)));
 
   for (const n of chainParts.keys())
     it(`a run that was killed before ${chainParts[n] ?? ""}: ${n === 0 ? "nothing had begun" : "it is finished"}`, () => {
@@ -193,10 +177,10 @@ describe("every set of places that it is gone from", () => {
   for (const n of chainParts.keys())
     it(`the adoption is killed before ${chainParts[n] ?? ""}, over and over: the next one goes on`, () => {
       const asked = { ...adoption(), leaves: asMasters({ [m3]: masterAddress(3) }) };
-      let world = after4(["lb0"]);
+      let world = after4([pool0]);
       for (const [at, part] of chainParts.entries()) {
         if (at === n) break;
-        const { kept } = after4(["lb0"]);
+        const { kept } = after4([pool0]);
         world = { world: carriedOut(world.world, plannersByPart[part] ?? assert.fail(), asked), kept };
       }
       assert.deepEqual(shown(runUp(seenBy(world), adoption()).world), undisturbed);
@@ -205,7 +189,7 @@ describe("every set of places that it is gone from", () => {
 
 describe("what preview says", () => {
   it("of one that is half retired: what it is gone from, where it still is, with which address", () => {
-    const world = adopted(["lb0", "lb1", "drain", "pods", "etcd"]);
+    const world = adopted([pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     assert.deepEqual(undeclaredToVisit(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
       leaving(world),
@@ -230,7 +214,7 @@ describe("what preview says", () => {
     assert.deepEqual(runUp(adopted([]), adoption()).refusals, [verdict.text], "said once, not by etcd's members too");
   });
   it("of one that only etcd has lost: not to declare it, but what begins its retirement; and that it does", () => {
-    const world = adopted(["etcd"]);
+    const world = adopted(["EtcdMembership"]);
     const verdict = only(world);
     assert.equal(verdict.says, "refused");
     assert.match(
@@ -238,7 +222,7 @@ describe("what preview says", () => {
       /etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver\.yaml there from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled, and `pulumi up`/,
     );
     assert.doesNotMatch(verdict.text, /declare it, as/);
-    const moved = withMaster(after4(["etcd"]).world, m3, {
+    const moved = withMaster(after4(["EtcdMembership"]).world, m3, {
       pods: ["controller.yaml"],
       disabledPods: ["apiserver.yaml", "etcd.yaml"],
     });
@@ -318,7 +302,7 @@ describe("a master that was forgotten is not begun with, however it is", () => {
   });
 
   it("what could not be asked is not gone", () => {
-    const begun = after4(["lb0", "lb1", "drain", "pods", "etcd"]);
+    const begun = after4([pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     for (const world of [
       { ...begun.world, cluster: { unreachable: "refused" } },
       withCluster(begun.world, { unknown: ["nodes: timeout"], nodes: [] }),
@@ -344,7 +328,7 @@ describe("one that cannot be reached", () => {
       nodes: nodes.map((one) => (one.name === m3 ? { ...one, ready: false } : one)),
     }));
   const gone = adoption([`host-gone:${m3}`]);
-  for (const done of [[], ["lb0"], ["lb0", "lb1", "drain", "pods", "etcd"]])
+  for (const done of [[], [pool0], [pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
     it(`gone from ${done.join() || "nothing"}: refused until it is acknowledged, then finished`, () => {
       const verdict = only(dead(done));
       assert.equal(verdict.says, "refused");
@@ -436,7 +420,7 @@ describe("what is no half retired master", () => {
 });
 
 describe("who it is", () => {
-  const begun = after4(["lb0", "lb1", "drain", "pods", "etcd"]);
+  const begun = after4([pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
   const refused = (world: World, sentence: RegExp) => {
     const verdict = judgeUndeclared(seenBy({ ...begun, world }), adoption()).find(({ says }) => says === "refused");
     assert.match(verdict?.text ?? "nothing is refused", sentence);
@@ -534,7 +518,7 @@ describe("who it is", () => {
 describe("a state that does not know it", () => {
   const before = withRole(changeWithout(3, []).stays, "master");
   it("tells how it can be finished, and leaves it", () => {
-    const { world } = after4(["lb0", "lb1", "drain", "pods"]);
+    const { world } = after4([pool0, pool1, "NodeDrain", "StaticPods"]);
     const { notes, refusals } = judge(seenBy({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>
@@ -547,7 +531,7 @@ describe("a state that does not know it", () => {
     assert.match(refusals.join(), /^etcd has a member that is not declared: ed4f0efd277d7599/);
   });
   it("says nothing of what it knows", () => {
-    const { world } = after4(["lb0"]);
+    const { world } = after4([pool0]);
     const { notes } = judge(world, { ...retirement }, { ...before, [m3]: masterAddress(3) });
     assert.ok(!notes.some((note) => note.includes("neither the configuration")));
   });

@@ -3,7 +3,7 @@
  * `pulumi up` and by an administrator's own script (by-hand.ts), in turn, each on a new lab with the same clients beside it and, with `--data`, that much in etcd;
  * `--programs` as for `lab up`. Prints each step's seconds, the failed requests, our memory, and the floor: the starts of the APIs that stay, which may not overlap. Wanted: no request of ours lost.
  */
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type LabOptions, removeLab, resetLab } from "../lab/lab.ts";
@@ -14,7 +14,31 @@ import { TestStack, memberIdsOn } from "../tests/lab/stack.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { manualSteps } from "./by-hand.ts";
 import { fillEtcd } from "./etcd-data.ts";
-import { watchProviders } from "./provider-memory.ts";
+
+/** Each process keeps its own peak, which is there until it ends. */
+const every = 500;
+
+/** Watches until the function that it returns is called, which gives the most that one of them has used, in MiB. */
+export function watchProviders(): () => number {
+  let peak = 0;
+  const timer = setInterval(() => {
+    for (const process of globSync("/proc/[0-9]*")) peak = Math.max(peak, peakOf(process));
+  }, every).unref();
+  return () => {
+    clearInterval(timer);
+    return peak / 1024;
+  };
+}
+
+/** KiB; 0 for any other process, and for one that has just ended. */
+function peakOf(process: string): number {
+  try {
+    if (!readFileSync(`${process}/cmdline`, "utf8").includes("/cmd/dynamic-provider")) return 0;
+    return Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`${process}/status`, "utf8"))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
 
 interface Measured {
   readonly seconds: number;

@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planVariable } from "../providers/lifecycle/approval.ts";
+import type { PlanDocument } from "../providers/pages/document.ts";
 import { approvedVariable } from "../providers/remote/record/origin.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { planDifferences } from "./documents/plan-differences.ts";
 import { readPlanFile } from "./documents/plan-file.ts";
 
 /** What follows `--approved`, and the other words. @throws Refusal for an `up` that shows nothing first */
@@ -47,3 +47,34 @@ export async function upApproved(
     rmSync(folder, { recursive: true, force: true });
   }
 }
+
+/** Lines that are told. */
+const most = 20;
+
+export function planDifferences(approved: PlanDocument, now: PlanDocument): string[] {
+  const [before, after] = [planLines(approved), planLines(now)];
+  const all = [
+    ...(approved.title === now.title ? [] : [`it was: ${approved.title}`, `it is:  ${now.title}`]),
+    ...[...before].filter((line) => !after.has(line)).map((line) => `no longer: ${line}`),
+    ...[...after].filter((line) => !before.has(line)).map((line) => `new: ${line}`),
+  ];
+  return all.length <= most ? all : [...all.slice(0, most), `… and ${all.length - most} more`];
+}
+
+const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
+  new Set([
+    ...accepted.map((risk) => `the acknowledged risk ${risk}`),
+    ...parts.flatMap(({ steps, open }) => [
+      ...open,
+      ...steps.flatMap(({ host, title, commands, files }) => [
+        `${host}: ${withoutRevision(title)}`,
+        ...commands.map((command) => `${host}: ${command}`),
+        ...files.map(
+          ({ path, before, after }) => `${host}: ${path}, from ${before.slice(0, 12)} to ${after.slice(0, 12)}`,
+        ),
+      ]),
+    ]),
+  ]);
+
+/** Every write moves etcd's revision on: it is no difference, nor does it name another plan. */
+const withoutRevision = (title: string): string => title.replace(/ at revision \d+ or later/, "");

@@ -12,11 +12,12 @@ import { isIpLiteral } from "../providers/openshift/host/addresses.ts";
 import { isReachable } from "../providers/openshift/host/facts.ts";
 import { inventoryFacts, inventoryProbe } from "../providers/openshift/inventory/facts.ts";
 import type { Inventories } from "../providers/openshift/inventory/files.ts";
-import { askHost } from "../providers/remote/host/ask.ts";
+import { askHost } from "../providers/remote/host/host.ts";
 import { thisMachine } from "../providers/remote/machine/local-host.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
+import { withProgress } from "../tools/say.ts";
 import { type HostLine, configText, ignoreText, programText, projectText, yamlScalar } from "./init/files.ts";
 import { confirmedKeys } from "./init/host-keys.ts";
 import {
@@ -25,11 +26,10 @@ import {
   type InventoryGroup,
   type InventoryHost,
   clusterAddress,
-  hostsOfInventory,
   hostGroups,
+  hostsOfInventory,
   logInDifferences,
 } from "./init/hosts.ts";
-import { withProgress } from "../tools/say.ts";
 
 const usage =
   "usage: openshift-masters init [--inventory <file or folder>] [--stack <name>] [--user <name>] [--key <private key>] [--yes]";

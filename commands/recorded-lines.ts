@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { ownLogInOf } from "../providers/change/log-ins.ts";
 import { addressesOf } from "../providers/openshift/host/roles.ts";
-import { askHost } from "../providers/remote/host/ask.ts";
+import { askHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { brokenSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";

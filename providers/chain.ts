@@ -4,15 +4,13 @@
  */
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
-import type { ResourceKind } from "./lifecycle/resource-definition.ts";
-import type { StepAction, StepActions } from "./change/apply-action.ts";
-import { hostOfChange } from "./change/apply-context.ts";
-import { applyEdit } from "./change/apply-edit.ts";
+import { type StepAction, type StepActions, applyEdit, hostOfChange } from "./change/apply-context.ts";
 import { withoutSucceeded } from "./change/declared-hosts.ts";
 import type { RemovalPlan } from "./change/world.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
+import type { ResourceKind } from "./lifecycle/resource-definition.ts";
 import { loadBalancerPool } from "./load-balancer-pool/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
 import { masterConfig } from "./master-config/resource.ts";

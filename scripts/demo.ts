@@ -1,21 +1,42 @@
 /** `npm run demo`: the main job on the lab, told on a screen or two: adopt four masters, retire one. All else that is said goes into a file. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { qualifiedName, workFolder } from "../lab/cluster.ts";
+import { type LabHosts, qualifiedName, workFolder } from "../lab/cluster.ts";
+import { askKubectl } from "../lab/health.ts";
+import { containerName, podman } from "../lab/hosts.ts";
 import { labEnvironment, startLab as labUp } from "../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
 import { stackFiles } from "../lab/stack.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
 import { escapeControls } from "../providers/text/quote.ts";
-import { comparisonTable, mastersByPlace } from "./demo/comparison.ts";
-import { lookAtMentions } from "./demo/look.ts";
-import { PlanProgress } from "./demo/passing.ts";
-import { type ProgramRun, runProgram, typedCommand } from "./demo/program.ts";
-import { resourcesDueIn, interruptionIn, diagnosticsIn, planPageIn, resourceRowIn } from "./demo/pulumi-output.ts";
 import { withCommandToGoOn } from "../tools/first-run.ts";
 import { Failed } from "../tools/needs.ts";
 import { main } from "../tools/say.ts";
-import { patchBetween, demoSummary } from "./summary.ts";
+import { type MasterMentions, comparisonTable, mastersByPlace } from "./demo/comparison.ts";
+import { PlanProgress } from "./demo/passing.ts";
+import { type ProgramRun, runProgram, typedCommand } from "./demo/program.ts";
+import { diagnosticsIn, interruptionIn, planPageIn, resourceRowIn, resourcesDueIn } from "./demo/pulumi-output.ts";
+import { demoSummary, patchBetween } from "./summary.ts";
+
+/** @param through a master that stays */
+export async function lookAtMentions(hosts: LabHosts, through: string): Promise<MasterMentions> {
+  const on = (host: string, script: string) => podman("exec", containerName(host), "sh", "-c", script);
+  const balancers = Object.keys(hosts).filter((host) => host.startsWith("lb-"));
+  const [members, endpoints, ...servers] = await Promise.all([
+    on(
+      through,
+      "ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://$(hostname):2379 member list",
+    ),
+    askKubectl(["get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[0].addresses[*].ip}"]),
+    ...balancers.map((host) => on(host, "grep -E '^ +server ' /etc/haproxy/haproxy.cfg || true")),
+  ]);
+  return {
+    members,
+    endpoints,
+    servers: Object.fromEntries(balancers.map((host, at) => [host, servers[at] ?? ""])),
+    inventory: readFileSync(stackFiles.inventory, "utf8"),
+  };
+}
 
 const [leavingHost, nextHost, stayingHost] = ["master-3", "master-2", "master-0"];
 const log = join(workFolder, "demo.log");

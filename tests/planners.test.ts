@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planInventory } from "../providers/ansible-inventory/plan.ts";
 import { memberOfHost, membersFitting, observedMembers } from "../providers/change/members.ts";
-import { clusterPlans } from "../providers/change/removals.ts";
+import { clusterPlans } from "../providers/change/planner.ts";
 import { diffOf, editsOfStep } from "../providers/change/show.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { Change, Planner, World } from "../providers/change/world.ts";

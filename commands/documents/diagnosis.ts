@@ -1,19 +1,18 @@
 /** Pure: how a cluster stands, and which of its masters could be retired now. */
 import { z } from "zod";
-import { changeFromInputs } from "../../providers/lifecycle/change-from-inputs.ts";
-import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { observedMembers, stayingEtcd } from "../../providers/change/members.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { changeFromInputs } from "../../providers/lifecycle/change-from-inputs.ts";
+import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
-import { allWithRole, addressesOf } from "../../providers/openshift/host/roles.ts";
+import { addressesOf, allWithRole } from "../../providers/openshift/host/roles.ts";
 import { outlineOf, standingNow } from "../../providers/pages/outline.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import type { Settings } from "../../providers/settings.ts";
-import { refusalTexts, unlessRefused } from "../../providers/text/refusal.ts";
-import { acknowledgeLine, missingRisks } from "../../providers/text/risks.ts";
+import { acknowledgeLine, missingRisks, refusalTexts, unlessRefused } from "../../providers/text/refusal.ts";
 
 const textSchema = z.string();
 const textsSchema = z.array(textSchema);

@@ -3,11 +3,17 @@ import { homedir } from "node:os";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
-import { type InventoryFacts, editableFiles, inventoryFiles, withGitFacts } from "../openshift/inventory/facts.ts";
-import { readGitFacts, gitProbe } from "../openshift/inventory/git.ts";
-import { askHost } from "../remote/host/ask.ts";
+import {
+  type InventoryFacts,
+  editableFiles,
+  inventoryFiles,
+  keptCopiesProbe,
+  withGitFacts,
+  withKeptCopies,
+} from "../openshift/inventory/facts.ts";
+import { gitProbe, readGitFacts } from "../openshift/inventory/git.ts";
+import { type ScriptRunner, askHost } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
-import { readKeptCopies } from "./look-former.ts";
 import { hasUncommittedFiles } from "./plan-commit.ts";
 
 /** The inventory, if it is of this machine, with what git says; with kept copies, where what is not committed may be of an earlier run. */
@@ -25,4 +31,11 @@ export async function askGit(facts: InventoryFacts, home = homedir()): Promise<I
   const asked = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
   const said = await askHost(thisMachine, gitProbe(paths, home), asked, (stdout) => readGitFacts(stdout, paths.length));
   return "unreachable" in said ? facts : withGitFacts(facts, said);
+}
+
+/** Without an answer there are no copies. Never throws. */
+export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
+  const asked = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * largestFile };
+  const read = await askHost(machine, keptCopiesProbe(facts), asked, (stdout) => withKeptCopies(facts, stdout));
+  return "unreachable" in read ? facts : read;
 }

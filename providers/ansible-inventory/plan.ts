@@ -4,7 +4,7 @@ import { authorityDetails, keeperAfter } from "../certificate-authority/keeper.t
 import { nobodyEverLeft, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
-import { isReachable } from "../openshift/host/facts.ts";
+import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import type { EditedInventories, FileEdit, FirstOfGroup } from "../openshift/inventory/edit.ts";
 import {
@@ -16,9 +16,26 @@ import {
   surplusCopies,
 } from "../openshift/inventory/facts.ts";
 import { namesInInventory } from "../openshift/inventory/files.ts";
+import type { InventoryCommit } from "../openshift/inventory/git.ts";
 import { editFolder } from "../openshift/inventory/strays.ts";
 import { Refusal, Unanswered, refusedAt } from "../text/refusal.ts";
-import { type OwnChanges, commitSteps, uncommittedRefusal, ownRemovals } from "./plan-commit.ts";
+import { type OwnChanges, commitSteps, ownRemovals, uncommittedRefusal } from "./plan-commit.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "edit-inventory": {
+      readonly edit: FileReplacement;
+      readonly local: boolean;
+      /** Full path of the file itself: the old one is kept beside it. */
+      readonly real: string;
+      /** Copies of earlier runs that go once the new file is proved: full paths. */
+      readonly surplus: readonly string[];
+    };
+    "commit-inventory": { readonly commit: InventoryCommit };
+    /** Files and folders of `host_vars`, full paths: into a folder beside them that is no host's. */
+    "move-host-vars": { readonly paths: readonly string[]; readonly local: boolean };
+  }
+}
 
 /** The retired hosts leave every group of the inventory; the holders of the authorities are first in theirs. */
 export const planInventory: Planner = (world, change) => {

@@ -1,14 +1,31 @@
 /** CertificateAuthority: what a leaving holder has goes to the masters that stay. */
-import type { AuthorityName } from "../archive/archived-authority.ts";
+import type { ArchivedAuthority, AuthorityName } from "../archive/archived-authority.ts";
 import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { signerFolders } from "../openshift/host/paths.ts";
-import { withRole, hasRole } from "../openshift/host/roles.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type Custody, type HandOver, authorityDetails, custodyOf, isReadableArchive } from "./keeper.ts";
 import { refuseHandOver } from "./objections.ts";
+
+/** A host, or the archive of one that is gone. */
+type AuthoritySource = { readonly host: string } | { readonly archive: ArchivedAuthority };
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "hand-over": {
+      readonly authority: AuthorityName;
+      readonly from: AuthoritySource | { readonly made: string };
+      /** At its source: the path of the serial, the serial, and the digest of what is copied (see AuthorityFacts). */
+      readonly place: string;
+      readonly serial: string;
+      readonly digest: string;
+    };
+    "take-signer": { readonly folder: string; readonly from: AuthoritySource };
+  }
+}
 
 const authorityNames: readonly AuthorityName[] = ["openshift", "etcd"];
 

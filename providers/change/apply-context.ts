@@ -1,10 +1,19 @@
 /** What every step's interpreter gets: the session, the change, and a voice. */
 import type { Session } from "../lifecycle/session.ts";
+import { clusterFacts } from "../openshift/cluster/facts.ts";
+import { clusterProbe } from "../openshift/cluster/probe.ts";
+import type { FileReplacement } from "../openshift/host/facts.ts";
+import { nodeNames } from "../openshift/host/identity.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { encodeLike, originalBytes, replaceFile } from "../remote/host/files.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
-import { requireEngine } from "../remote/machine/engine.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
+import { requireEngine } from "../remote/machine/engine.ts";
+import { sh } from "../text/quote.ts";
+import { withDeclaredNames } from "./host-names.ts";
 import type { LearntFacts } from "./learnt.ts";
-import type { Change } from "./world.ts";
+import type { Step, Steps } from "./step.ts";
+import type { Change, World } from "./world.ts";
 
 export interface StepContext {
   readonly session: Session;
@@ -59,3 +68,55 @@ export async function waitForAnswer<T>(
 
 /** Kept copies carry the run's name, so that two runs never meet. */
 export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
+
+/** How a kind of step is done on the hosts. Each resource has those of its own steps. */
+export interface StepAction<Name extends keyof Steps> {
+  /**
+   * Does it, and proves it.
+   * @returns an object is remembered among the resource's outputs: the record of a backup, a report
+   * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
+   */
+  readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
+  /** What of the hosts may be otherwise after it, and is asked anew: nothing that any step is planned by, what its own host shows, or else everything. */
+  readonly changes?: "nothing" | "host";
+  /** After a lost answer: why the hosts do not show it done, where the plan alone does not ask for all that `apply` proves. */
+  readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
+  /** After a lost answer: seconds that it may take to show, on the host that was told; otherwise 10. */
+  readonly patience?: number;
+}
+
+export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
+
+/** A command of `oc`, as system:admin. */
+export const ocAsAdmin = (args: readonly string[]): string =>
+  sh`HOME=/proc/self KUBECONFIG=${masterPaths.adminKubeconfig} oc ${args}`;
+
+/** @throws Error when a part of it could not be asked */
+export async function lookAtCluster(context: StepContext, host: string, leaving: readonly string[] = []) {
+  const { stdout } = await hostOfChange(context, host).ask(clusterProbe(leaving, nodeNames(leaving, context.change)), {
+    what: "asking the cluster",
+    deadline: 90,
+    ok: "any",
+  });
+  const facts = withDeclaredNames(clusterFacts(stdout), context.change);
+  if (facts.unknown.length > 0)
+    throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
+  return facts;
+}
+
+/** Replaces a file on a host, if it is still what was read; the old one is kept beside it. */
+export async function applyEdit(
+  context: StepContext,
+  host: RemoteHost,
+  edit: FileReplacement,
+  validate?: (temporary: string) => string,
+): Promise<void> {
+  await replaceFile(host, {
+    path: edit.before.path,
+    expected: edit.before.sha256,
+    content: encodeLike(originalBytes(edit.before), edit.after),
+    keepAs: keptCopyPath(context, edit.before.path),
+    deadline: 60,
+    ...(validate === undefined ? {} : { validate }),
+  });
+}

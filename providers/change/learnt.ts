@@ -5,7 +5,7 @@
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
 import type { Departures } from "../preflight/list-of-masters/departures.ts";
-import type { RememberedHosts } from "./known-host.ts";
+import type { RememberedHosts } from "./world.ts";
 
 export interface LearntFacts {
   /** Who leaves, as the chain's first has judged it; undefined: it has not. */

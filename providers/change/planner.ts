@@ -1,11 +1,11 @@
 /** What planners share: facts that must be known, and edits of files with the host and path told. */
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
-import { type FileReplacement, type FileFacts, isReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
-import { Unanswered, refusedAt } from "../text/refusal.ts";
+import { Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
 import type { Step } from "./step.ts";
-import { type Change, type World, isAcceptedGone } from "./world.ts";
+import { type Change, type Planner, type World, isAcceptedGone } from "./world.ts";
 
 /** Runs a pure editor on a host's file; its refusal is told with host and path. */
 function editOfHostFile(host: string, file: FileFacts, edit: (text: string) => string): FileReplacement | undefined {
@@ -92,3 +92,21 @@ export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leav
 /** Nor did anybody before: no file was edited by us that a service may not have read yet. */
 export const nobodyEverLeft = ({ leaves, retired }: Change): boolean =>
   Object.keys({ ...retired, ...leaves }).length === 0;
+
+/** Plans that do not ask what runs on the leaving hosts themselves. */
+export const clusterPlans = (change: Change): Planner[] =>
+  change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
+
+/** A file is changed, and names nobody who leaves: `masterCount` follows from the masters that stay. */
+const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
+
+/** Does anything in the cluster still name the leaving hosts? Asked without visiting the hosts themselves; what cannot be told counts as yes. */
+export const isLeftInCluster = (world: World, change: Change): boolean =>
+  clusterPlans(change).some((plan) => {
+    const steps = unlessRefused(() => plan(world, change));
+    // a server that is out of service names nobody: an administrator may have taken it out; and what waits for a restart names it no more
+    return (
+      steps === undefined ||
+      steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !isForOthers(step))
+    );
+  });

@@ -4,8 +4,8 @@ import type { Step } from "../change/step.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "./facts.ts";
-import { type ClusterProof, mostProofSeconds } from "./steps.ts";
-import { type Trouble, noProgress, troublesOf, addAnswer } from "./troubles.ts";
+import { type ClusterProof, mostProofSeconds } from "./plan.ts";
+import { type Trouble, addAnswer, noProgress, troublesOf } from "./troubles.ts";
 
 /** Seconds between two questions. Kubelets are heard every 10. */
 const secondsBetweenAnswers = 4;

@@ -1,10 +1,9 @@
 /** What is asked of the cluster for the proof, and what it answers. */
-import { askLeases } from "../openshift/cluster/probe.ts";
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import type { Renewals } from "../openshift/cluster/leases.ts";
-import { clusterShell } from "../openshift/cluster/shell.ts";
+import { askLeases, clusterShell } from "../openshift/cluster/probe.ts";
 import { partInBrief, partLines } from "../openshift/host/facts.ts";
-import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
+import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, quote } from "../text/quote.ts";
 
 export interface NodeBeat {

@@ -4,7 +4,24 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
-import { mostProofSeconds } from "./steps.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "prove-cluster": {
+      /** When the last API was started, in seconds since the epoch by the clock of its master; 0: unknown. */
+      readonly since: number;
+    };
+  }
+}
+
+/** What it has found. */
+export interface ClusterProof {
+  /** One plain sentence each; empty: all is well. */
+  readonly troubles: readonly string[];
+}
+
+/** Seconds that it waits, at most. */
+export const mostProofSeconds = 120;
 
 /** One step, when somebody leaves. It changes nothing. */
 export function planProof(world: World, change: Change): Step[] {

@@ -6,7 +6,7 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { scriptInParts } from "../openshift/host/framed-answers.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { type EtcdFacts, masterFacts } from "../openshift/master/facts.ts";
-import { askHost } from "../remote/host/ask.ts";
+import { askHost } from "../remote/host/host.ts";
 import { quote } from "../text/quote.ts";
 import { unlessRefused } from "../text/refusal.ts";
 

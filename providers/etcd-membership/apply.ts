@@ -3,21 +3,21 @@ import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../
 import { memberOfHost, membersFitting } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
-import { setAsideScript } from "../openshift/etcd/set-aside-script.ts";
+import { setAsideScript } from "../openshift/etcd/shell.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
-import { growingPause, judgeRemovalNow, etcdPatience } from "./apply-judged.ts";
-import { waitForHandover, handOverLeadership } from "./apply-leadership.ts";
+import { etcdPatience, growingPause, judgeRemovalNow } from "./apply-judged.ts";
+import { handOverLeadership, waitForHandover } from "./apply-leadership.ts";
 import {
   type MemberView,
+  agreedLeader,
   askMember,
   askStayingMembers,
-  runEtcdctl,
-  agreedLeader,
   listMemberIds,
+  runEtcdctl,
 } from "./apply-view.ts";
 
 type RemoveMemberStep = Step<"remove-member">;

@@ -1,24 +1,50 @@
 /** EtcdMembership: the removals, one after the other, and the survivors' etcd.conf. */
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import {
-  fileWithoutLeaving,
   fileEditStep,
-  stayingMasterFacts,
+  fileWithoutLeaving,
   leavingMasterFacts,
   nobodyLeaves,
+  stayingMasterFacts,
 } from "../change/planner.ts";
+import { faultOnMaster } from "../change/read-back.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { ListedMember } from "../openshift/etcd/answers.ts";
-import { dropMember, initialCluster, hostAndPort } from "../openshift/etcd/conf.ts";
-import { type ObservedMember, type MemberRemoval, decideRemovals, quorumState } from "../openshift/etcd/quorum.ts";
+import { dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
+import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../openshift/etcd/quorum.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole, hasRole } from "../openshift/host/roles.ts";
-import { disableManifestSteps, disableManifestCommands } from "../static-pods/plan.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
+import { disableManifestCommands, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal, Unanswered } from "../text/refusal.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "move-leader": { readonly member: string; readonly to: string };
+    /** The leader's etcd pod goes off before its member is removed: etcd 3.2 cannot move leadership otherwise. */
+    "stop-leader": { readonly member: string };
+    /** `of`: the host that leaves. */
+    "remove-member": { readonly member: string; readonly of: string };
+    /** etcd's data of a host that has left gets another name beside it. */
+    "set-aside-data": object;
+  }
+}
+
+/** Every host of etcd that stays must be well, and list the member no more. */
+export function unprovedRemoval({ member }: Step<"remove-member">, world: World, change: Change): string | undefined {
+  const wrong = Object.keys(withRole(change.stays, "etcd")).flatMap((host) => {
+    const seen = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
+      if (etcd === undefined) return etcdSeen;
+      if (etcd.members.some(({ id }) => id === member)) return `its etcd still lists ${member}`;
+      return etcd.healthy ? undefined : etcd.detail;
+    });
+    return seen === undefined ? [] : [`${host}: ${seen}`];
+  });
+  return wrong.length === 0 ? undefined : wrong.join("; ");
+}
 
 /**
  * Member by member: leadership away, removal by id through a survivor, its etcd pod off (and its data set aside, if that is configured). Then the survivors'

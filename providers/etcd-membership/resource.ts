@@ -2,16 +2,15 @@
  * The members of etcd (vendor's 5.2.1.4): leadership off a leaving member, removal by id through a survivor, the proof that the rest is
  * healthy, then its static pod off and ETCD_INITIAL_CLUSTER of the survivors. Its data stays where it is. delete forgets.
  */
+import { stayingEtcd, stayingMembers } from "../change/members.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { stayingMembers, stayingEtcd } from "../change/members.ts";
 import { faultTolerance } from "../openshift/etcd/quorum.ts";
 import { bracketed } from "../openshift/host/addresses.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { moveLeader, stopLeader } from "./apply-leadership.ts";
 import { removeMember, setAsideData } from "./apply.ts";
-import { planMembership } from "./plan.ts";
-import { unprovedRemoval } from "./steps.ts";
+import { planMembership, unprovedRemoval } from "./plan.ts";
 
 export const etcdMembership = {
   type: "EtcdMembership",

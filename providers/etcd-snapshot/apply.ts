@@ -2,32 +2,32 @@
  * etcd's data from one healthy, surviving member: the v3 snapshot, and the v2 store where it is used. Believed by what it is,
  * never by an exit status. On the host nothing changes but the backup folder.
  */
+import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { PassThrough, type Readable } from "node:stream";
+import { type Readable, PassThrough } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { parseSizeAndHash, linesByWord } from "../archive/archive-script.ts";
-import { backupPlace, type BackupPlace } from "../archive/names.ts";
+import { linesByWord, parseSizeAndHash } from "../archive/archive-script.ts";
+import { type BackupPlace, backupPlace } from "../archive/names.ts";
 import { fetchBackup } from "../archive/remote/fetch.ts";
-import { megabytes } from "../archive/remote/receive.ts";
+import { type ArrivedFile, megabytes } from "../archive/remote/receive.ts";
 import { removeOldBackups } from "../archive/remote/retention.ts";
 import { orDiscard, parseAnswer } from "../archive/remote/verify-copy.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { type BackupOptions, backupOptions } from "../master-backup/apply.ts";
 import {
+  type EndpointStatus,
   parseCount,
   parseEndpointStatus,
   parseMembers,
   parseSnapshotStatus,
-  type EndpointStatus,
 } from "../openshift/etcd/answers.ts";
-import { etcdctlCommand, type EtcdctlVia } from "../openshift/etcd/command.ts";
+import { type EtcdctlVia, etcdctlCommand } from "../openshift/etcd/command.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { Refusal } from "../text/refusal.ts";
-import { takeV2Backup, type StoredCopy } from "./apply-etcd-v2.ts";
-import { rehearse, type Rehearsal, type RehearsalOptions } from "./apply-rehearsal.ts";
-import { proveSnapshot } from "./apply-snapshot-trailer.ts";
+import { type StoredCopy, takeV2Backup } from "./apply-etcd-v2.ts";
+import { type Rehearsal, type RehearsalOptions, rehearse } from "./apply-rehearsal.ts";
 import { snapshotScript } from "./snapshot-script.ts";
 
 export interface SnapshotRecord extends StoredCopy {
@@ -251,4 +251,38 @@ function rehearsalPlace({ session, change }: StepContext): RehearsalOptions["on"
   const { rehearsal } = change.settings.backup;
   if (typeof rehearsal === "boolean") return rehearsal ? "this machine" : "nowhere";
   return session.host(rehearsal.host, rehearsal.address);
+}
+
+/**
+ * What is wrong with a snapshot; undefined when nothing is. etcdctl appends a sha256 of all that precedes it; the database itself is
+ * made of pages.
+ * @param bytes the whole file, read to its end
+ */
+export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
+  const hash = createHash("sha256");
+  let size = 0;
+  let end = Buffer.alloc(0);
+  for await (const chunk of bytes) {
+    size += chunk.length;
+    const known = Buffer.concat([end, chunk]);
+    end = known.subarray(Math.max(0, known.length - 32));
+    hash.update(known.subarray(0, known.length - end.length));
+  }
+  if (size < 1024 || size % 512 !== 32) return `${size} bytes are not whole pages and a 32-byte sha256`;
+  const [stated, counted] = [end.toString("hex"), hash.digest("hex")];
+  return stated === counted ? undefined : `its last 32 bytes say sha256 ${stated}, its content has ${counted}`;
+}
+
+/** @throws RemoteError when the copy of that file of the host is no whole snapshot */
+export async function proveSnapshot(host: RemoteHost, path: string, arrival: ArrivedFile): Promise<void> {
+  const flaw = await snapshotFlaw((await arrival.open()) as AsyncIterable<Buffer>);
+  if (flaw === undefined) return;
+  const remedy = "take it again; if it happens again, look at that host's disk";
+  throw new RemoteError({
+    host: host.name,
+    what: `verifying the copy of ${path}`,
+    outcome: "failed",
+    seen: flaw,
+    remedy,
+  });
 }

@@ -2,13 +2,26 @@
 import { leavingMasterFacts, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
-import { etcdPodName, type EtcdctlVia } from "../openshift/etcd/command.ts";
+import { type EtcdctlVia, etcdPodName } from "../openshift/etcd/command.ts";
 import { ownEndpoint } from "../openshift/etcd/manifest.ts";
 import { clientUrl } from "../openshift/etcd/shell.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole, isEtcdApart, hasRole } from "../openshift/host/roles.ts";
+import { hasRole, isEtcdApart, withRole } from "../openshift/host/roles.ts";
 import { Unanswered, refusedAt } from "../text/refusal.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    snapshot: {
+      readonly v2: boolean;
+      readonly revision: string;
+      readonly endpoint: string;
+      readonly via: EtcdctlVia;
+      /** For `oc-exec`. */
+      readonly pod?: string;
+    };
+  }
+}
 
 /** The data from one healthy survivor, the one with the highest revision, and /etc/etcd of each member. */
 export const planSnapshot: Planner = (world, change) => {

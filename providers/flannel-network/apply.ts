@@ -7,9 +7,9 @@ import { scriptInParts } from "../openshift/host/framed-answers.ts";
 import { apiPortShell, readinessShell } from "../openshift/host/probe.ts";
 import { hasRole } from "../openshift/host/roles.ts";
 import { masterFacts } from "../openshift/master/facts.ts";
-import { askHost } from "../remote/host/ask.ts";
 import { Harm } from "../remote/host/errors.ts";
-import { restartAloneSeconds, judgeRestart, restartAloneScript } from "./restart-script.ts";
+import { askHost } from "../remote/host/host.ts";
+import { judgeRestart, restartAloneScript, restartAloneSeconds } from "./restart-script.ts";
 
 export async function restartFlannel(context: StepContext, step: Step<"restart-flannel">): Promise<void> {
   const { host: name, spares = [] } = step;

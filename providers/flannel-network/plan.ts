@@ -1,13 +1,34 @@
 /** FlannelNetwork: the etcd endpoints of flannel. */
-import { fileWithoutLeaving, fileEditStep, stayingMasterFacts, nobodyEverLeft } from "../change/planner.ts";
+import { canHaveEtcd } from "../change/host-names.ts";
+import { fileEditStep, fileWithoutLeaving, nobodyEverLeft, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
-import { type FileFacts, type ServiceFacts, typedEntries, isReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, type ServiceFacts, isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { NodeFacts } from "../openshift/master/facts.ts";
 import { dropEndpoint } from "../openshift/master/flanneld.ts";
 import { restartAloneCommand } from "./restart-script.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "restart-flannel": {
+      /** Units that a plain restart would restart with it, and that must run on; absent: none. */
+      readonly spares?: readonly string[];
+    };
+  }
+}
+
+/** Why the host is not as it should be after flanneld's restart. A master whose docker went with it is no ground for going on to the next. */
+export function flannelNotWell(step: Step<"restart-flannel">, world: World): string | undefined {
+  const facts = world.hosts[step.host] ?? world.nodes[step.host];
+  if (!isReachable(facts)) return "it cannot be asked";
+  if (facts.flanneld?.active !== true) return "flanneld is not active";
+  if (!("readiness" in facts)) return undefined;
+  if (canHaveEtcd(facts) && facts.etcd?.healthy !== true)
+    return `its etcd is not healthy (${facts.etcd?.detail ?? facts.etcdSeen})`;
+  return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
+}
 
 /** Flannel's etcd endpoints: on every master that stays, one after the other; then on every other node that can be reached, nodes apart from each other. */
 export const planFlannel: Planner = (world, change) => {

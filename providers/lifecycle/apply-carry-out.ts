@@ -1,14 +1,19 @@
 /** A plan is carried out: its steps in their order, hosts that go apart beside each other, and told as it goes. */
-import { type StepContext, permitChange } from "../change/apply-context.ts";
+import { stepActions } from "../chain.ts";
+import { type StepAction, type StepContext, permitChange } from "../change/apply-context.ts";
 import { type ScheduleStage, scheduleOf } from "../change/schedule.ts";
 import { stepLabel } from "../change/show.ts";
-import type { Step } from "../change/step.ts";
+import type { Step, Steps } from "../change/step.ts";
+import type { Change } from "../change/world.ts";
+import { mastersOutOfPools } from "../master-config/plan.ts";
+import { standingNow } from "../pages/outline.ts";
 import { runWithFaults } from "../remote/fault-injection/inject.ts";
 import { Harm } from "../remote/host/errors.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
+import type { StepPlace } from "../remote/record/run-record.ts";
 import { Refusal, messageOf } from "../text/refusal.ts";
-import { applyStep } from "./apply.ts";
 import { Interrupted } from "./interruption.ts";
+import type { Session } from "./session.ts";
 
 /** How far it went; kept while it goes, so that whoever catches a failure knows. */
 export interface StepProgress {
@@ -138,4 +143,47 @@ function countingHosts(
     if (ended % 10 === 0 || ended === total) tell();
   };
   return { count, stop: () => clearInterval(timer) };
+}
+
+/**
+ * Does one step.
+ * @param place where in the run it is: then it is written down in the record
+ * @returns what the step leaves to be remembered: the record of a backup or snapshot, or a report
+ * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
+ */
+export function applyStep(context: StepContext, step: Step, place?: StepPlace): Promise<object | undefined> {
+  const action = stepActions[step.do] as StepAction<keyof Steps>;
+  return context.session.step(
+    async () => {
+      await permitChange(context);
+      const work = async () => {
+        const left = await action.apply(context, step);
+        return typeof left === "object" && left !== null ? left : undefined;
+      };
+      return place === undefined ? work() : context.session.record.step(place, step, work);
+    },
+    step.host,
+    action.changes,
+  );
+}
+
+/** Seconds that a cluster in trouble has to answer. */
+const secondsToAnswer = 20;
+
+/** After a failure: how the cluster stands, and what comes next. Empty where nobody reads it. */
+export async function clusterAfterFailure(session: Session, change: Change): Promise<string> {
+  if (!session.telling.voice.isHeard) return "";
+  session.forget();
+  const seen = await Promise.race([
+    session
+      .look(change)
+      .then(
+        (now) => [standingNow(now.world, change), ...mastersOutOfPools(now.world, now.change)].join("\n"),
+        messageOf,
+      ),
+    new Promise<string>((resolve) =>
+      setTimeout(resolve, secondsToAnswer * 1000, `it does not answer within ${secondsToAnswer} s`).unref(),
+    ),
+  ]);
+  return `\nthe cluster now: ${seen}\nnothing else was begun; mend the cause, then \`pulumi up\` goes on from here`;
 }

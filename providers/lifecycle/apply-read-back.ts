@@ -2,17 +2,16 @@
  * The answer of a step was lost: the hosts are asked what became of it. What they show done is done; what they show undone is never repeated in the same run.
  */
 import { stepActions } from "../chain.ts";
-import type { StepAction } from "../change/apply-action.ts";
-import type { StepContext } from "../change/apply-context.ts";
+import type { StepAction, StepContext } from "../change/apply-context.ts";
 import { isStillDue } from "../change/read-back.ts";
 import { stepLabel } from "../change/show.ts";
 import type { Step, Steps } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { unknownOutcomes } from "../remote/host/errors.ts";
-import { requireEngine } from "../remote/machine/engine.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
+import { requireEngine } from "../remote/machine/engine.ts";
 import { messageOf } from "../text/refusal.ts";
-import { type StepProgress, type PlannedSteps, carryOutSteps } from "./apply-carry-out.ts";
+import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-carry-out.ts";
 
 /** Seconds between two looks. */
 const interval = 2;

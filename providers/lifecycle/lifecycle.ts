@@ -6,7 +6,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
 import { withoutSucceeded } from "../change/declared-hosts.ts";
 import type { Judgement } from "../change/judgement.ts";
-import { editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
+import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
@@ -16,7 +16,7 @@ import { noDepartures } from "../preflight/list-of-masters/departures.ts";
 import { withoutForeignMachines } from "../preflight/reaching-the-hosts/foreign-machines.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal, messageOf, refusalTexts } from "../text/refusal.ts";
-import type { PlannedSteps, StepProgress } from "./apply-carry-out.ts";
+import { type PlannedSteps, type StepProgress, clusterAfterFailure } from "./apply-carry-out.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
 import {
@@ -29,16 +29,14 @@ import {
   textMapIn,
   withoutHosts,
 } from "./change-from-inputs.ts";
-import { driftOfStep } from "./drift.ts";
+import { requireWholeRun } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import { addToRetirements, commandsSent, failureForEngine, keptOutputs } from "./outcome.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
-import { clusterAfterFailure } from "./standing.ts";
 import type { RunPages } from "./telling.ts";
 import { hostsLeftBehind, pendingSteps, refusalOfUnshownEdit, stepsInHand } from "./unfinished-steps.ts";
 import { changeToCheck, plannedLeaving, rememberedLeaving } from "./who-leaves.ts";
-import { requireWholeRun } from "./whole-run.ts";
 
 /** Seconds for which what was seen is what is so, when nothing was changed by us. What is then edited is compared with it byte by byte once more. */
 const secondsJustSeen = 15;

@@ -2,33 +2,37 @@
 import { resolve } from "node:path";
 import { askAnsible } from "../ansible-inventory/look-ansible-check.ts";
 import { defaultInventory } from "../ansible-inventory/look-default.ts";
-import { readKeptCopies } from "../ansible-inventory/look-former.ts";
-import { askWorkTree } from "../ansible-inventory/look-git.ts";
+import { askWorkTree, readKeptCopies } from "../ansible-inventory/look-git.ts";
 import { missingMasters } from "../ansible-inventory/plan-return.ts";
 import { archivedAuthorities } from "../archive/remote/archived-authority.ts";
 import { freeBytesFor } from "../archive/remote/local-archive.ts";
-import type { LookAccess } from "../change/look-access.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
-import { isLeftInCluster } from "../change/removals.ts";
+import type { LookAccess } from "../change/look-access.ts";
+import { isLeftInCluster } from "../change/planner.ts";
 import type { Change, ExtraFacts, LocalFacts, World } from "../change/world.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
 import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
 import { type ClusterFacts, clusterFacts } from "../openshift/cluster/facts.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
-import { type BalancerFacts, balancerFacts } from "../openshift/haproxy/facts.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
+import { type BalancerFacts, balancerFacts } from "../openshift/haproxy/facts.ts";
 import { balancerProbe, balancerProbeOptions } from "../openshift/haproxy/probe.ts";
-import { clockDifference } from "../openshift/host/clocks.ts";
-import { type HostAddresses, type Unreachable, typedEntries, isReachable } from "../openshift/host/facts.ts";
-import { identityOf, nodeNameOf, nodeNames } from "../openshift/host/identity.ts";
+import {
+  type HostAddresses,
+  type Unreachable,
+  clockDifference,
+  isReachable,
+  typedEntries,
+} from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
-import { type ClusterHosts, allWithRole, withRole, addressesOf } from "../openshift/host/roles.ts";
+import { identityOf, nodeNameOf, nodeNames } from "../openshift/host/identity.ts";
+import { type ClusterHosts, addressesOf, allWithRole, withRole } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { type MasterFacts, type NodeFacts, masterFacts, nodeFacts } from "../openshift/master/facts.ts";
 import { masterProbe, nodeProbe } from "../openshift/master/probe.ts";
 import { lookAtUndeclared } from "../preflight/look.ts";
-import { askHost } from "../remote/host/ask.ts";
+import { askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";

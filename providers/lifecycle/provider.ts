@@ -1,10 +1,42 @@
 /** A resource of the chain as the engine knows it: a provider, whose properties are hidden where they are no news to a person. */
 import type * as pulumi from "@pulumi/pulumi";
-import { hideProperties, unhideProperties, withoutTags } from "./hidden-inputs.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { leavingKeys } from "./outcome.ts";
-import type { Inputs, ResourceKind, Outputs } from "./resource-definition.ts";
+import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
+
+// What a resource remembers for itself is no news to a person: the engine leaves out of its diffs whatever begins with `__`. The program itself knows no such names.
+// States of the first releases have them all in plain.
+
+/** Pulumi's own. */
+const engineProperties = ["__provider", "__defaults"];
+
+export type Properties = Record<string, unknown>;
+
+/** Names as the program knows them. */
+export function unhideProperties(properties: Properties): Properties {
+  const entries = Object.entries(properties);
+  const isHidden = (key: string): boolean => key.startsWith("__") && !engineProperties.includes(key);
+  return Object.fromEntries([
+    ...entries.filter(([key]) => !isHidden(key)),
+    ...entries.filter(([key]) => isHidden(key)).map(([key, value]) => [key.slice(2), value] as const),
+  ]);
+}
+
+/** Text of hosts among outputs must not look like a colour tag: the engine ends at one that it does not know. */
+export function withoutTags<T>(value: T): T {
+  if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
+  if (Array.isArray(value)) return value.map(withoutTags) as T;
+  return typeof value === "object" && value !== null
+    ? (Object.fromEntries(Object.entries(value).map(([key, one]) => [withoutTags(key), withoutTags(one)])) as T)
+    : value;
+}
+
+/** @param hidden names that no diff shows */
+export const hideProperties = (properties: Properties, hidden: readonly string[]): Properties =>
+  Object.fromEntries(
+    Object.entries(properties).map(([key, value]) => [hidden.includes(key) ? `__${key}` : key, value]),
+  );
 
 /** The provider of one kind; `session` is the same for all of a process. */
 export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {

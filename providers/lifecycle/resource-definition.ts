@@ -1,5 +1,5 @@
 /** What one resource of the chain tells `lifecycle` of itself. */
-import type { StepActions } from "../change/apply-action.ts";
+import type { StepActions } from "../change/apply-context.ts";
 import type { Judgement } from "../change/judgement.ts";
 import type { LearntFacts } from "../change/learnt.ts";
 import type { Step } from "../change/step.ts";

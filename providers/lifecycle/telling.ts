@@ -4,7 +4,7 @@ import type { Judgement } from "../change/judgement.ts";
 import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
-import type { ClusterProof } from "../cluster-proof/steps.ts";
+import type { ClusterProof } from "../cluster-proof/plan.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { planDocument, planHash } from "../pages/document.ts";

@@ -1,11 +1,10 @@
 /** Servers of one haproxy get no new connections, and what is open is waited for; or they are in service again. */
 import { type StepContext, hostOfChange, permitChange } from "../change/apply-context.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
-import { drainScript, tellScript } from "../openshift/haproxy/scripts.ts";
-import { type PoolServer, runtimeCommand, drainLimits } from "../openshift/haproxy/switch.ts";
+import { drainScript, haproxyOutput, tellScript } from "../openshift/haproxy/scripts.ts";
+import { type PoolServer, drainLimits, runtimeCommand } from "../openshift/haproxy/switch.ts";
 import { runWithProgress } from "../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./look.ts";
-import { haproxyOutput } from "./said.ts";
 
 /** What is drained: servers at run time, or none where a reload has taken them out already; and the ends of their connections. */
 interface DrainedServers {

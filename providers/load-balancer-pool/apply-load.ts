@@ -1,16 +1,20 @@
 /** Files of one haproxy: edit, check, load, prove; everything back if it is not proved. */
-import { type StepContext, hostOfChange, keptCopyPath, permitChange } from "../change/apply-context.ts";
-import { applyEdit } from "../change/apply-edit.ts";
+import { type StepContext, applyEdit, hostOfChange, keptCopyPath, permitChange } from "../change/apply-context.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { unitShell } from "../openshift/haproxy/probe.ts";
-import { type ExpectedServer, balancerExitCodes, proofScript, reloadScript } from "../openshift/haproxy/scripts.ts";
+import {
+  type ExpectedServer,
+  balancerExitCodes,
+  haproxyOutput,
+  proofScript,
+  reloadScript,
+} from "../openshift/haproxy/scripts.ts";
 import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../openshift/haproxy/switch.ts";
 import type { FileReplacement } from "../openshift/host/facts.ts";
 import { readFile } from "../remote/host/files.ts";
 import { messageOf } from "../text/refusal.ts";
 import { undrainServers } from "./apply-drain.ts";
-import { proofSeconds, haproxySettings } from "./look.ts";
-import { haproxyOutput } from "./said.ts";
+import { haproxySettings, proofSeconds } from "./look.ts";
 
 export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: what }));

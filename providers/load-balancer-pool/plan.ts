@@ -3,35 +3,63 @@ import { answeredBalancer, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
-import { dropHostServers, serverEntries, hostServerEntries } from "../openshift/haproxy/edit.ts";
+import { dropHostServers, hostServerEntries, serverEntries } from "../openshift/haproxy/edit.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { templatesIn } from "../openshift/haproxy/other-routes.ts";
-import { type KnownLines, restoreHostServers, knownLinesOf } from "../openshift/haproxy/remembered-lines.ts";
+import { type KnownLines, knownLinesOf, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
 import { addressPart } from "../openshift/haproxy/servers.ts";
 import {
   type PoolServer,
+  acknowledgedSections,
   addressesAtBalancer,
   apiLines,
   backendOf,
   canSetState,
   checkCommand,
-  serviceEdits,
+  drainLimits,
   editsBetween,
   identityAtBalancer,
   isApiLine,
   isMaintained,
-  switchableLines,
+  isServerUp,
   peersOf,
   runtimeCommand,
-  acknowledgedSections,
-  drainLimits,
+  serviceEdits,
+  switchableLines,
 } from "../openshift/haproxy/switch.ts";
 import { canonicalAddress, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
-import { typedEntries, isReachable } from "../openshift/host/facts.ts";
+import { type FileReplacement, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import type { HostIdentity } from "../openshift/host/identity.ts";
 import { allWithRole, withRole } from "../openshift/host/roles.ts";
 import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
-import { Refusal, unlessRefused, refusedAt } from "../text/refusal.ts";
+import { Refusal, refusedAt, unlessRefused } from "../text/refusal.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    balance: {
+      /** The load balancer as it was seen. */
+      readonly on: BalancerFacts;
+      readonly edits: readonly FileReplacement[];
+      /** At run time, before the edit. */
+      readonly drain: readonly PoolServer[];
+      /** `address:port` of the servers that go: their open connections are waited for. */
+      readonly peers: readonly string[];
+      /** Afterwards it must be without these, and have these UP. */
+      readonly gone: readonly PoolServer[];
+      readonly up: readonly PoolServer[];
+    };
+    "put-back": { readonly node: HostIdentity; readonly balancer: string };
+  }
+}
+
+/** The servers that stay must be UP. */
+export function serversNotUp(step: Step<"balance">, world: World): string | undefined {
+  const facts = world.balancers[step.host];
+  const rows = isReachable(facts) ? (facts.stats ?? []) : [];
+  const down = step.up.filter((server) => !isServerUp(rows, server));
+  return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
+}
 
 /** Names that do not resolve there: whether they are a leaving host nobody can tell, unless its line in that pool is known. */
 function refuseUnknownNames(facts: BalancerFacts, change: Change): void {

@@ -12,10 +12,9 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { usualApiPort } from "../openshift/host/identity.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
-import { editPools } from "./apply.ts";
 import { putBackInPools } from "./apply-out-of-service.ts";
-import { unrestorableLines, planBalancer, rememberedLines } from "./plan.ts";
-import { serversNotUp } from "./steps.ts";
+import { editPools } from "./apply.ts";
+import { planBalancer, rememberedLines, serversNotUp, unrestorableLines } from "./plan.ts";
 
 const balancerIn = (inputs: Inputs): string => String(inputs["loadBalancer"]);
 const knownLinesIn = (inputs: Inputs): KnownLines => (inputs["lines"] ?? {}) as KnownLines;

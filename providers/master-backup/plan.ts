@@ -5,8 +5,21 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
-import { pathsBeyond, mountsOf } from "../openshift/master/pod-mounts.ts";
+import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { destroyableCredentials } from "../retirement-report/credentials.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    /** Backups of several hosts, one after the other in a plan, are taken at the same time. */
+    backup: {
+      readonly what: "master" | "etcd-config";
+      /** What the host's static pods mount beyond the vendor's list, absolute. */
+      readonly mounted?: readonly string[];
+      /** What they mount and is not saved, with the reason. */
+      readonly leftOut?: readonly string[];
+    };
+  }
+}
 
 /** A fresh, verified set of every master that can be reached; the leaving ones first of all. */
 export const planBackups: Planner = (world, change) =>

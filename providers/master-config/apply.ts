@@ -2,13 +2,18 @@
 import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-out-of-service.ts";
-import { withRole } from "../openshift/host/roles.ts";
-import { withdrawEndpoint } from "../service-endpoints/apply-withdraw.ts";
+import { renewalsIn } from "../openshift/cluster/facts.ts";
+import { leasesProbe } from "../openshift/cluster/probe.ts";
+import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/cluster/watched-leases.ts";
+import { answerParts } from "../openshift/host/framed-answers.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
 import { apiPortShell } from "../openshift/host/probe.ts";
+import { withRole } from "../openshift/host/roles.ts";
+import { redact } from "../remote/host/errors.ts";
+import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { quote } from "../text/quote.ts";
-import { controllersAreLed } from "./apply-controllers.ts";
-import { lastWords } from "./apply-last-words.ts";
+import { messageOf } from "../text/refusal.ts";
+import { isNews, lastWordsIn, lastWordsScript } from "./last-words.ts";
 
 /**
  * Seconds until a component that ended serves again, at most. 3.11's API ends at once when it is told to; the kubelet starts what ended again at once the first time, then
@@ -102,4 +107,82 @@ async function listeningProcess(context: StepContext, name: string, port: number
     ok: "any",
   });
   return stdout.trim();
+}
+
+// Controllers that lead end when the API of their own master is away for 10 s: no API restarts before others have taken over from the last ones.
+
+/** Seconds until the controllers are led again, at most: a lease runs out after 15, and then any master may take it. */
+const takeoverSeconds = 120;
+
+/**
+ * Waits until every lease of the controllers is held and was seen renewed.
+ * @param name the master whose API restarts next
+ * @throws Error with the leases that are not
+ */
+export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
+  const [through = ""] = Object.keys(withRole(context.change.stays, "master"));
+  let leases: WatchedLeases = {};
+  await waitForAnswer(
+    context,
+    `the controllers are led before the API of ${name} restarts`,
+    takeoverSeconds,
+    async () => {
+      const { stdout } = await hostOfChange(context, through).ask(leasesProbe(), {
+        what: "asking who leads the controllers",
+        deadline: 60,
+        ok: "any",
+      });
+      const now = Date.now() / 1000;
+      leases = watchLeases(leases, renewalsIn(answerParts(stdout)), now);
+      const idle = unrenewedLeases(leases, now);
+      return idle.length === 0 ? { done: true } : { seen: idle.join("; ") };
+    },
+  );
+}
+
+// An API that does not come back after its restart: what it said last is shown while it is waited for, so that somebody can mend it.
+
+/** Seconds without a listener after which it is asked for: 3.11's API listens after 13 s on a quiet machine. */
+const silentSeconds = 25;
+/** Seconds between two questions. */
+const questionSeconds = 10;
+
+/** Lines that stay, at most: the log has the rest. */
+const mostReports = 5;
+
+/**
+ * @param most seconds that it is waited for in all
+ * @returns to be asked whenever nothing listens: what the API said last; empty while it is too early to ask. News of it is a line that stays
+ */
+export function lastWords(context: StepContext, name: string, port: number, most: number): () => Promise<string> {
+  const started = Date.now();
+  const told: string[] = [];
+  let [asked, last] = [0, ""];
+  return async () => {
+    const now = Date.now();
+    if (now - started < silentSeconds * 1000 || now - asked < questionSeconds * 1000) return last;
+    asked = now;
+    last = (await askLastWords(context, name)) || last;
+    if (told.length < mostReports && isNews(last, told.at(-1) ?? "")) {
+      told.push(last);
+      const after = Math.round((now - started) / 1000);
+      await context.session.telling.voice.page(
+        `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  mend that there; this run waits for ${most} s in all, and goes on by itself`,
+      );
+    }
+    return last;
+  };
+}
+
+async function askLastWords(context: StepContext, name: string): Promise<string> {
+  try {
+    const { stdout } = await hostOfChange(context, name).ask(lastWordsScript, {
+      what: "asking what its API said last",
+      deadline: 30,
+      ok: "any",
+    });
+    return lastWordsIn(redact(stdout, []));
+  } catch (error) {
+    return `(its log could not be read: ${messageOf(error)})`;
+  }
 }

@@ -1,22 +1,41 @@
 /** MasterConfig: the survivors' configuration and their restart. */
 import {
-  fileWithoutLeaving,
   fileEditStep,
-  stayingMasterFacts,
+  fileWithoutLeaving,
   nobodyEverLeft,
   nobodyLeaves,
+  stayingMasterFacts,
 } from "../change/planner.ts";
+import { faultOnMaster } from "../change/read-back.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
-import { type FileReplacement, typedEntries, isReachable } from "../openshift/host/facts.ts";
-import { identityOf } from "../openshift/host/identity.ts";
+import { type FileReplacement, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { allWithRole, withRole } from "../openshift/host/roles.ts";
-import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { clientUrls, dropMaster, dropNoProxy, isEtcdUrl, masterCountOf } from "../openshift/master/config.ts";
+import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { Unanswered, unlessRefused } from "../text/refusal.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "restart-master": {
+      readonly node: HostIdentity;
+      /** Where its API listens. */
+      readonly port: number;
+      /** It is taken out of these while its API restarts. */
+      readonly balancers: readonly string[];
+    };
+  }
+}
+
+/** Why what was restarted does not serve. */
+export const apiNotServing = (step: Step<"restart-master">, world: World): string | undefined =>
+  faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
+    ready ? undefined : `its API is not ready (${asked}: ${seen})`,
+  );
 
 /**
  * Each survivor's master-config.yaml and master.env, and its restart, one master after the other. Controllers that lead end when the API of their own master is away for 10 s:

@@ -3,14 +3,13 @@
  * update edits and restarts the APIs, one master after the other, those whose controllers lead last, each out of every load
  * balancer meanwhile and ready before the next. delete forgets. It never restarts the only ready API.
  */
-import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import type { Change, World } from "../change/world.ts";
+import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { restartMaster } from "./apply.ts";
-import { planMasterConfig } from "./plan.ts";
-import { apiNotServing } from "./steps.ts";
+import { apiNotServing, planMasterConfig } from "./plan.ts";
 
 export const masterConfig = {
   type: "MasterConfig",

@@ -1,6 +1,5 @@
 /** Nodes are made unschedulable, and schedulable again. */
-import { lookAtCluster, ocAsAdmin } from "../change/apply-cluster.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, lookAtCluster, ocAsAdmin } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 

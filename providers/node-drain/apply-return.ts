@@ -1,13 +1,12 @@
 /** Masters that were to leave come back into service: schedulable, and in the pools from which this change took them. */
 import { type StepContext, permitChange } from "../change/apply-context.ts";
-import { withRole, asMasters } from "../openshift/host/roles.ts";
-import type { ReturningHosts } from "./steps.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
+import { asMasters, withRole } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
-import { planBalancerReturn } from "./plan.ts";
+import { type ReturningHosts, planBalancerReturn } from "./plan.ts";
 
 /** One line of what became of it. */
 interface ReturnOutcome {

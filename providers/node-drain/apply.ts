@@ -1,7 +1,6 @@
 /** A drain: says what it waits for, names what blocks it, and puts back what is to be put back then. Before it, pods go that have ended and that it would trip over. */
 import { PassThrough } from "node:stream";
-import { lookAtCluster } from "../change/apply-cluster.ts";
-import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, lookAtCluster, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
@@ -13,10 +12,10 @@ import { escapeControls, lastLines } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 import { returnToService } from "./apply-return.ts";
 import type { BudgetFacts } from "./disruption-budgets.ts";
-import { isEvictable, isFinished, podsLeftInWords, namespacedName, firstFew } from "./drain-rehearsal.ts";
+import { firstFew, isEvictable, isFinished, namespacedName, podsLeftInWords } from "./drain-rehearsal.ts";
 import { deletionScript, evictScript } from "./drain-script.ts";
 import { askForBudgets } from "./look.ts";
-import { nodeStandingInWords, nodeStanding } from "./plan.ts";
+import { nodeStanding, nodeStandingInWords } from "./plan.ts";
 
 type DrainStep = Step<"drain">;
 

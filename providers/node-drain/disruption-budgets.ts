@@ -2,9 +2,9 @@
  * PodDisruptionBudgets, and the labels of the pods that they may select: how both are asked for, and what the answers say.
  * Nothing of them is trusted: every text comes URL-encoded, so that none can end a field or a line.
  */
+import { clusterShell } from "../openshift/cluster/probe.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
-import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
-import { clusterShell } from "../openshift/cluster/shell.ts";
+import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";
 
 export type Labels = ReadonlyMap<string, string>;

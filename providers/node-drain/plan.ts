@@ -8,14 +8,41 @@ import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import { dropHostServers, hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
 import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts";
-import { type Unknown, typedEntries, isReachable } from "../openshift/host/facts.ts";
+import { type HostAddresses, type Unknown, isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
-import { withRole, addressesOf } from "../openshift/host/roles.ts";
+import { addressesOf, withRole } from "../openshift/host/roles.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { BudgetFacts } from "./disruption-budgets.ts";
 import { budgetInWords, finishedPodsInTheWay, isEvictable, namespacedName, rehearseDrain } from "./drain-rehearsal.ts";
-import type { ReturningHosts } from "./steps.ts";
+
+/** Leaving hosts that come back into service. */
+export interface ReturningHosts {
+  readonly hosts: HostAddresses;
+  /** The node is made schedulable again: this very plan made it unschedulable. */
+  readonly uncordon: boolean;
+  /** Where their server lines stood, for each load balancer. */
+  readonly knownLines: Readonly<Record<string, KnownLines>>;
+}
+
+declare module "../change/step.ts" {
+  interface Steps {
+    cordon: { readonly node: string };
+    /** Pods that have ended and that the drain would trip over; one that runs again, or was replaced, stays. */
+    "delete-finished": {
+      readonly node: string;
+      readonly pods: readonly Pick<PodFacts, "namespace" | "name" | "uid">[];
+    };
+    drain: {
+      readonly node: string;
+      readonly flags: readonly string[];
+      /** Seconds. */
+      readonly timeout: number;
+      /** What is put back when it is blocked; undefined: nothing. */
+      readonly back: ReturningHosts | undefined;
+    };
+  }
+}
 
 type PlannedDrain = Step<"drain">;
 

@@ -1,8 +1,8 @@
 /** The cluster's volumes whose data lies on the hosts that leave: how the cluster is asked for them, and what it says. */
 import type { PodFacts } from "../openshift/cluster/facts.ts";
-import { partInBrief, partLines, type Unknown } from "../openshift/host/facts.ts";
-import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
-import { clusterShell } from "../openshift/cluster/shell.ts";
+import { clusterShell } from "../openshift/cluster/probe.ts";
+import { type Unknown, partInBrief, partLines } from "../openshift/host/facts.ts";
+import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { quote } from "../text/quote.ts";
 
 export interface StoredVolume {

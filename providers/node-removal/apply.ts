@@ -1,6 +1,5 @@
 /** The node service of a leaving host goes off, then its Node is deleted, and stays away. */
-import { lookAtCluster, ocAsAdmin } from "../change/apply-cluster.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, lookAtCluster, ocAsAdmin } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";

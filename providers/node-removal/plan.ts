@@ -6,6 +6,13 @@ import { nodeNameOf } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 
+declare module "../change/step.ts" {
+  interface Steps {
+    "stop-node-service": { readonly unit: string };
+    "delete-node": { readonly node: string };
+  }
+}
+
 /** The node service first, so that nothing registers the Node again; then the Node. */
 export const planNodeRemoval: Planner = (world, change) => {
   const through = Object.keys(withRole(change.stays, "master"))[0] ?? "";

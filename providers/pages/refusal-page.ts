@@ -1,6 +1,5 @@
 /** What stands against a change: in the place of its plan, and nothing beside it. */
-import { type Refusal, refusalTexts } from "../text/refusal.ts";
-import { acknowledgeLine, missingRisks } from "../text/risks.ts";
+import { type Refusal, acknowledgeLine, missingRisks, refusalTexts } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
 /** Reasons that are told in full; with many hosts one cause may give hundreds. */

@@ -4,8 +4,8 @@ import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, decideRemovals } from "../openshift/etcd/quorum.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { withRole, isEtcdApart } from "../openshift/host/roles.ts";
-import { missingRisks } from "../text/risks.ts";
+import { isEtcdApart, withRole } from "../openshift/host/roles.ts";
+import { missingRisks } from "../text/refusal.ts";
 
 /** By declared name. */
 export interface BrokenHosts {

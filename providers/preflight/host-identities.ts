@@ -1,7 +1,6 @@
 /** Who the hosts were at the last `up`: the machine ids of masters and load balancers, the masters' etcd members and Nodes. */
-import type { RememberedHost, RememberedHosts } from "../change/known-host.ts";
 import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
-import type { Change, World } from "../change/world.ts";
+import type { Change, RememberedHost, RememberedHosts, World } from "../change/world.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { type HostAddresses, isReachable, typedEntries } from "../openshift/host/facts.ts";

@@ -1,6 +1,6 @@
 /** Every edit of a file is tried beforehand, on masters and on nodes. */
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
-import { clusterPlans } from "../change/removals.ts";
+import { clusterPlans } from "../change/planner.ts";
 import { isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { acceptingLoneServers } from "./load-balancers.ts";
 

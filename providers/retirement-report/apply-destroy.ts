@@ -1,11 +1,12 @@
 /** Destroys the credentials on a retired host: asks whether there are any, whether it may be done, does it, and looks again. */
-import { readFile } from "node:fs/promises";
+import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { z } from "zod";
+import { hashFile, readManifest } from "../archive/remote/local-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { escapeControls, lastLines, sh, firstOfList } from "../text/quote.ts";
+import { escapeControls, firstOfList, lastLines, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
-import { savedFiles } from "./apply-archived.ts";
 import { type Credential, destroyableCredentials } from "./credentials.ts";
 import { objectionToDestroying } from "./destroy-objections.ts";
 import { type HashedFile, destroyFilesScript, hashedFiles, hashedFilesScript } from "./destroy-script.ts";
@@ -90,3 +91,56 @@ const credentialsKept = (name: string, why: string): Refusal =>
 const notDestroyed = (name: string, left: readonly string[], said: readonly string[]): string =>
   `${left.length} files with credentials are still on ${name}${said.length === 0 ? "" : ` (${escapeControls(said.slice(0, 3).join("; "))})`}. ` +
   `Destroy them there as root: ${sh`shred -u -- ${left.slice(0, 12)}`}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
+
+/** Which files of a host the verified archives on this machine hold. */
+const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
+const manifest = z.object({
+  host: z.string(),
+  machineId: z.string(),
+  sha256,
+  takenAt: z.iso.datetime(),
+  entries: z.array(z.object({ sha256: sha256.optional() })),
+  encrypted: z.object({}).optional(),
+  stored: z.object({ sha256 }).optional(),
+});
+
+/** An archive and what of the wanted its manifest lists. */
+interface CandidateArchive {
+  readonly archive: string;
+  readonly takenAt: string;
+  /** Of the file here. */
+  readonly sha256: string;
+  readonly holds: readonly string[];
+}
+
+/**
+ * Looks through the archives of a machine, the newest first, until each wanted file is found. Only one whose bytes are what its manifest says counts.
+ * @param folder of that host's archives
+ * @param wanted sha256 of each file's content
+ * @returns which of them are saved; undefined when no archive is whole
+ */
+export async function savedFiles(
+  folder: string,
+  { name, machine }: { readonly name: string; readonly machine: string },
+  wanted: ReadonlySet<string>,
+): Promise<ReadonlySet<string> | undefined> {
+  const names = (await readdir(folder).catch(() => [])).filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file));
+  const listed: CandidateArchive[] = [];
+  for (const file of names) {
+    const archive = join(folder, file.replace(/\.json$/, ""));
+    const { data } = manifest.safeParse(await readManifest(archive));
+    if (data?.host !== name || data.machineId !== machine) continue;
+    // without that the encrypted file could not be compared with anything
+    if (data.encrypted !== undefined && data.stored === undefined) continue;
+    const holds = data.entries.flatMap((entry) => entry.sha256 ?? []).filter((one) => wanted.has(one));
+    listed.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds });
+  }
+  let saved: Set<string> | undefined;
+  for (const one of listed.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
+    const found = saved;
+    if (found !== undefined && one.holds.every((hash) => found.has(hash))) continue;
+    if ((await hashFile(one.archive).catch(() => "")) !== one.sha256) continue;
+    saved = new Set([...(saved ?? []), ...one.holds]);
+  }
+  return saved;
+}

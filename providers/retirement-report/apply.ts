@@ -2,7 +2,7 @@
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { Unreachable } from "../openshift/host/facts.ts";
-import { askHost } from "../remote/host/ask.ts";
+import { askHost } from "../remote/host/host.ts";
 import { type CredentialFacts, credentialFacts, credentialsScript } from "./credentials-script.ts";
 import { credentialTable } from "./credentials.ts";
 import { type RetirementRecord, retirementRecord } from "./record.ts";

@@ -1,10 +1,9 @@
 /** Pure: why nothing may be destroyed on a host. It must be the machine that left, gone from the cluster, with nothing of it at work. */
 import { successorOf } from "../change/declared-hosts.ts";
-import type { RememberedHosts } from "../change/known-host.ts";
 import { membersFitting, stayingEtcd } from "../change/members.ts";
-import type { Change, World } from "../change/world.ts";
+import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { typedEntries, isReachable } from "../openshift/host/facts.ts";
+import { isReachable, typedEntries } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls } from "../text/quote.ts";
 

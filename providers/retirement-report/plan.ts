@@ -3,9 +3,26 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { destroyableCredentials } from "./credentials.ts";
-import { destroyCommands } from "./destroy-commands.ts";
+import { destroyCommands } from "./destroy-script.ts";
 import { unsearchedPlaces } from "./findings-in-words.ts";
 import { leftoverFindings } from "./findings.ts";
+import type { Finding } from "./leftovers/finding.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    report: {
+      /** Of the host that was retired, and is looked at where it can be reached. */
+      readonly findings: readonly Finding[];
+      readonly notSwept: readonly string[];
+      /** Why it is not looked at: it is gone. */
+      readonly gone: string | undefined;
+      /** The step before has destroyed what it may. */
+      readonly destroyed?: true;
+    };
+    /** What is there is looked for when it is done. */
+    "destroy-credentials": object;
+  }
+}
 
 /** One report for each host that leaves; the leftovers that were found are in it, for nothing comes after. What is destroyed is so before, and the report has what is left. */
 export const planReport: Planner = (world, change) => {

@@ -3,7 +3,7 @@ import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { CredentialFacts } from "./credentials-script.ts";
 import { type Rotation, credentialTable } from "./credentials.ts";
-import { destroyCommands } from "./destroy-commands.ts";
+import { destroyCommands } from "./destroy-script.ts";
 import { findingsInWords } from "./findings-in-words.ts";
 import { isLeftToPeople } from "./findings.ts";
 import type { Finding } from "./leftovers/finding.ts";

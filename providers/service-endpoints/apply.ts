@@ -1,7 +1,11 @@
 /** Waits for the addresses of the `kubernetes` service. */
-import { lookAtCluster } from "../change/apply-cluster.ts";
-import { type StepContext, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, lookAtCluster, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import { etcdShell } from "../openshift/etcd/shell.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { withRole } from "../openshift/host/roles.ts";
+import { quote, sh } from "../text/quote.ts";
+import { messageOf } from "../text/refusal.ts";
 
 /** The APIs take a stopped one's address out themselves, at once or when its lease ends. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
@@ -10,3 +14,48 @@ export async function awaitEndpoints(context: StepContext, step: Step<"await-end
     return seen.join() === step.addresses.toSorted().join() ? { done: true } : { seen: seen.join(", ") || "none" };
   });
 }
+
+// An API of 3.11 ends without a word: the `kubernetes` service names it until its lease in etcd has run out and another API has seen that, up to 25 s, and pods that
+// are sent there are refused. So its address goes as a newer API takes its own away: the lease, then the endpoint.
+
+/** Takes a master's API out of the `kubernetes` service, through others. What fails is told, and passes by itself. */
+export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
+  const { address } = hostOfChange(context, name);
+  const masters = Object.keys(withRole(context.change.stays, "master")).filter((other) => other !== name);
+  const members = Object.keys(withRole(context.change.stays, "etcd"));
+  // etcd may run elsewhere than the APIs
+  const both = masters.find((other) => members.includes(other));
+  const through = both ?? masters[0];
+  const member = both ?? members.find((other) => other !== name) ?? members[0];
+  if (through === undefined || member === undefined) return;
+  const lease = leaseScript(hostOfChange(context, member).address, address);
+  const endpoint = endpointScript(address);
+  const what = `taking ${address} out of the kubernetes service`;
+  const run = (host: string, script: string) => hostOfChange(context, host).run(script, { what, deadline: 40 });
+  try {
+    if (both === undefined) await run(member, lease);
+    await run(through, both === undefined ? endpoint : `${lease}\n${endpoint}`);
+  } catch (error) {
+    context.say(`pods may be sent to the API of ${name} for up to 25 s after its end: ${messageOf(error)}`);
+  }
+}
+
+// How an API's address is taken out of the `kubernetes` service. An API that runs puts its own back within 10 s: this is for right before its end, and right after.
+
+/** Its lease in etcd, through a host that has a member. `del` says how many keys have gone; an exit status need not mean anything there. */
+export const leaseScript = (member: string, address: string): string =>
+  `${etcdShell(member)}
+said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
+printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
+
+/** The endpoint, through another master; never the last one. Without its lease, the other APIs leave it out. */
+export const endpointScript = (address: string): string =>
+  `export HOME=/proc/self KUBECONFIG=${masterPaths.adminKubeconfig}
+${sh`ip=${address}`}
+o() { timeout 10 oc --request-timeout=8s -n default "$@"; }
+all=$(o get endpoints kubernetes -o 'jsonpath={range .subsets[0].addresses[*]}{.ip}{"\\n"}{end}') || exit 1
+at=$(printf '%s\\n' "$all" | grep -nxF -e "$ip" | cut -d: -f1)
+if [ -z "$at" ]; then exit 0; fi
+if [ "$(printf '%s\\n' "$all" | grep -c .)" = 1 ]; then echo "it is the only one" >&2; exit 1; fi
+place=/subsets/0/addresses/$((at - 1))
+o patch endpoints kubernetes --type=json -p "[{\\"op\\":\\"test\\",\\"path\\":\\"$place/ip\\",\\"value\\":\\"$ip\\"},{\\"op\\":\\"remove\\",\\"path\\":\\"$place\\"}]" >/dev/null`;

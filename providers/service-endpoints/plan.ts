@@ -4,6 +4,12 @@ import type { Planner } from "../change/world.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 
+declare module "../change/step.ts" {
+  interface Steps {
+    "await-endpoints": { readonly addresses: readonly string[] };
+  }
+}
+
 /** The kubernetes service must name exactly the masters that stay; the APIs see to that, this waits. */
 export const planEndpoints: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];

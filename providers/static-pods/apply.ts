@@ -7,9 +7,9 @@ import { type Leases, leaseHolders } from "../openshift/cluster/leases.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { withRole } from "../openshift/host/roles.ts";
-import { withdrawEndpoint } from "../service-endpoints/apply-withdraw.ts";
+import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { sh } from "../text/quote.ts";
-import { leavingLeader } from "./steps.ts";
+import { leavingLeader } from "./plan.ts";
 
 /** A manifest that is already in `disabled/` under its name is kept under a numbered one. */
 const moveManifestScript = (manifest: string): string => {

@@ -1,11 +1,38 @@
 /** StaticPods: manifests to disabled/. */
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
-import type { Planner } from "../change/world.ts";
+import type { Change, Planner, World } from "../change/world.ts";
+import { type Leases, describeRemainingLeader } from "../openshift/cluster/leases.ts";
+import { isReachable } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "disable-manifest": {
+      readonly manifest: string;
+      readonly port: number;
+      /** Until masters that stay hold the controllers' leases. */
+      readonly lease: boolean;
+    };
+  }
+}
+
+/** Masters that stay must hold the controllers' leases. */
+export function leaseNotHandedOver(
+  step: Step<"disable-manifest">,
+  { cluster }: World,
+  change: Change,
+): string | undefined {
+  const holder = step.lease ? leavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
+  return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
+}
+
+/** Who of those that leave leads the controllers still. */
+export const leavingLeader = (leases: Leases, { leaves }: Pick<Change, "leaves">): string | undefined =>
+  Object.keys(leaves).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
 /**
  * The controllers of all that leave first, and then others must hold their leases: what one of them gives up another of them would take. Then the APIs. The etcd pod belongs to

@@ -7,8 +7,7 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { stopStaticPod } from "./apply.ts";
-import { planStaticPods } from "./plan.ts";
-import { leaseNotHandedOver } from "./steps.ts";
+import { leaseNotHandedOver, planStaticPods } from "./plan.ts";
 
 export const staticPods = {
   type: "StaticPods",

@@ -61,3 +61,7 @@ export function lastLines(text: string, n: number): string[] {
     .slice(Math.max(0, lines.length - n))
     .map((l) => (l.length > lineLimit ? `${l.slice(0, lineLimit)}…` : l));
 }
+
+/** A path pattern of our own tables as an expression: `*` is anything but a slash, every other character is itself. */
+export const globExpression = (glob: string): RegExp =>
+  new RegExp(`^${glob.replace(/[.+()|^$?{}[\]\\]/g, "\\$&").replaceAll("*", "[^/]*")}$`);

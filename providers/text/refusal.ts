@@ -79,3 +79,12 @@ export function refusedAt<T>(place: string, work: () => T): T {
 
 /** What an error says, whatever was thrown. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Names that `openshift-masters:acknowledge` lacks, each once, in the order in which the refusals ask for them. */
+export const missingRisks = (refusals: readonly Refusal[]): string[] => [
+  ...new Set(refusals.flatMap(({ risks }) => risks)),
+];
+
+/** The whole value, as it stands in `Pulumi.<stack>.yaml` below `config:`, with what is acknowledged there already. */
+export const acknowledgeLine = (acknowledged: readonly string[], missing: readonly string[]): string =>
+  `  openshift-masters:acknowledge: [${[...new Set([...acknowledged, ...missing])].join(", ")}]`;

@@ -15,10 +15,9 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
-import { replaceInventoryFile, moveHostVars } from "../../providers/ansible-inventory/apply.ts";
+import { moveHostVars, replaceInventoryFile } from "../../providers/ansible-inventory/apply.ts";
 import { askAnsibleOn } from "../../providers/ansible-inventory/look-ansible-check.ts";
-import { readKeptCopies } from "../../providers/ansible-inventory/look-former.ts";
-import { askWorkTree } from "../../providers/ansible-inventory/look-git.ts";
+import { askWorkTree, readKeptCopies } from "../../providers/ansible-inventory/look-git.ts";
 import { missingMasters } from "../../providers/ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
 import type { StepContext } from "../../providers/change/apply-context.ts";
@@ -27,17 +26,16 @@ import type { Change } from "../../providers/change/world.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import {
   type InventoryFacts,
-  inventoryFiles,
   inventoryFacts,
+  inventoryFiles,
   inventoryProbe,
 } from "../../providers/openshift/inventory/facts.ts";
-import { askHost } from "../../providers/remote/host/ask.ts";
-import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { type RemoteHost, askHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
 import { mastersOf, removalPlanOf } from "../change/world.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
-import { startSshd, type Sshd } from "../remote/sshd.ts";
+import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { withoutAnsible } from "./ansible.ts";
 
 const admin = { name: "admin.example.com", address: "127.0.0.1" };

@@ -2,14 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { changedFiles } from "../../providers/lifecycle/approval.ts";
-import type { World } from "../../providers/change/world.ts";
-import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
-import { type PlanDocument, planDocument, planSchema } from "../../providers/pages/document.ts";
-import { readRecord } from "../../providers/remote/record/read.ts";
-import { checkSettings } from "../../providers/settings.ts";
+import { planDifferences } from "../../commands/approved.ts";
+import { diagnosisHtml, diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import {
   answerFor,
   diagnosisOf,
@@ -17,20 +11,26 @@ import {
   hostStates,
   retirementOf,
 } from "../../commands/documents/diagnosis.ts";
-import { diagnosisHtml, diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { html } from "../../commands/documents/html.ts";
-import { planDifferences } from "../../commands/documents/plan-differences.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
 import { recordHtml } from "../../commands/documents/record-html.ts";
+import type { World } from "../../providers/change/world.ts";
+import { changedFiles } from "../../providers/lifecycle/approval.ts";
+import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
+import { type PlanDocument, planDocument, planSchema } from "../../providers/pages/document.ts";
+import { readRecord } from "../../providers/remote/record/read.ts";
+import { checkSettings } from "../../providers/settings.ts";
 import {
-  settingsWith,
   fileFactsOf,
   healthyWorld,
   master,
   mastersOf,
   probedAt,
   removalPlanOf,
+  settingsWith,
   withCluster,
   withMaster,
 } from "../change/world.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
-import { driftOfStep } from "../../providers/lifecycle/drift.ts";
+import { driftOfStep } from "../../providers/change/show.ts";
 import { masterConfig } from "../../providers/master-config/resource.ts";
 import { fileFromBytes } from "../../providers/openshift/host/facts.ts";
 import {

@@ -1,7 +1,6 @@
 /** A resource's provider as the program knows its properties: what no diff shows has its plain name. */
 import type * as pulumi from "@pulumi/pulumi";
-import { type Properties, unhideProperties } from "../../providers/lifecycle/hidden-inputs.ts";
-import { engineProvider } from "../../providers/lifecycle/provider.ts";
+import { type Properties, engineProvider, unhideProperties } from "../../providers/lifecycle/provider.ts";
 
 export function plainProvider(...[kind, session]: Parameters<typeof engineProvider>): pulumi.dynamic.ResourceProvider {
   const provider = engineProvider(kind, session);

@@ -29,9 +29,9 @@ import { type ArchiveOptions, takeArchive } from "../../providers/master-backup/
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { savedFiles } from "../../providers/retirement-report/apply-archived.ts";
+import { savedFiles } from "../../providers/retirement-report/apply-destroy.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
-import { startSshd, type Sshd } from "../remote/sshd.ts";
+import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { waitUntil } from "../remote/until.ts";
 
 const name = "master-1.example.com";

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import type { Judgement } from "../../providers/change/judgement.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
-import { Refusal, refusalTexts } from "../../providers/text/refusal.ts";
-import { missingRisks } from "../../providers/text/risks.ts";
+import { Refusal, missingRisks, refusalTexts } from "../../providers/text/refusal.ts";
 
 type InTexts<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
 export type JudgementInTexts<Told = Judgement> = { readonly [Key in keyof Told]: InTexts<Told[Key]> };

@@ -4,14 +4,13 @@ import { createHash } from "node:crypto";
 import { existsSync, linkSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
+import type { StepContext } from "../../providers/change/apply-context.ts";
+import { nothingLearnt } from "../../providers/change/learnt.ts";
+import type { Change, RememberedHosts, World } from "../../providers/change/world.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
-import type { StepContext } from "../../providers/change/apply-context.ts";
-import type { RememberedHosts } from "../../providers/change/known-host.ts";
-import { nothingLearnt } from "../../providers/change/learnt.ts";
-import type { Change, World } from "../../providers/change/world.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { planBackups } from "../../providers/master-backup/plan.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { destroyCredentials } from "../../providers/retirement-report/apply-destroy.ts";
 import { destroyableCredentials } from "../../providers/retirement-report/credentials.ts";
 import { objectionToDestroying } from "../../providers/retirement-report/destroy-objections.ts";
@@ -23,15 +22,15 @@ import {
 import { planReport } from "../../providers/retirement-report/plan.ts";
 import { retirementReport } from "../../providers/retirement-report/resource.ts";
 import {
-  masterAddress,
-  worldAfter,
   master,
+  masterAddress,
   probed,
   removalPlanOf,
   unreachable,
   withCluster,
   withEtcd,
   withMaster,
+  worldAfter,
 } from "../change/world.ts";
 import { PlayedHost, shells } from "../openshift/played-host.ts";
 

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Change } from "../../providers/change/world.ts";
-import { withdrawEndpoint } from "../../providers/service-endpoints/apply-withdraw.ts";
+import { withdrawEndpoint } from "../../providers/service-endpoints/apply.ts";
 import { master, removalPlanOf } from "../change/world.ts";
 
 const [m0, m1, m2, m3] = [0, 1, 2, 3].map(master) as [string, string, string, string];

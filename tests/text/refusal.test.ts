@@ -1,8 +1,7 @@
 /** What a refusal knows besides its text, and when two are the same. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Refusal, Unanswered, refusalTexts, withoutDoubles } from "../../providers/text/refusal.ts";
-import { missingRisks } from "../../providers/text/risks.ts";
+import { Refusal, Unanswered, missingRisks, refusalTexts, withoutDoubles } from "../../providers/text/refusal.ts";
 
 const risk = "local-data:m-1";
 const line = new Refusal("key-twice", "etcd stands there twice", { about: "line 3" });

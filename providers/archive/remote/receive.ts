@@ -6,13 +6,14 @@ import { once } from "node:events";
 import { open, readdir, rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { encryptBytes, type Encryption } from "./encrypt.ts";
-import { memorySweeper } from "./free-buffers.ts";
-import { freeBytes, hashFile, manifestPath, makePrivateFolder, syncFolderOf, writeManifest } from "./local-archive.ts";
+import { type Encryption, encryptBytes } from "./encrypt.ts";
+import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
 
 export interface FileDelivery {
@@ -256,4 +257,38 @@ function everyFewSeconds(d: FileDelivery, hostName: string): (size: number) => v
 /** As one reads sizes: `0.3 MB`, `120 MB`. */
 export function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(bytes < 9.95e6 ? 1 : 0)} MB`;
+}
+
+/**
+ * The buffers of ssh2 lie outside V8's heap, and V8 lets 64 MiB of them gather before it frees any: more than a copy may take. A minor
+ * garbage collection now and then, of about a millisecond, keeps that low. Node has no public call for it; where the flag does not
+ * work, nothing happens.
+ */
+type Collector = (o: { type: "minor" }) => void;
+
+function collector(): Collector {
+  try {
+    setFlagsFromString("--expose-gc");
+    const found: unknown = runInNewContext("globalThis.gc");
+    return typeof found === "function" ? (found as Collector) : () => undefined;
+  } catch {
+    return () => undefined;
+  } finally {
+    setFlagsFromString("--no-expose-gc");
+  }
+}
+const collectGarbage = collector();
+
+/** Bytes between two collections. */
+const bytesBetween = 4 * 2 ** 20;
+
+/** Call the result with the size of each buffer that was used. */
+export function memorySweeper(): (bytes: number) => void {
+  let passed = 0;
+  return (bytes) => {
+    passed += bytes;
+    if (passed < bytesBetween) return;
+    passed = 0;
+    collectGarbage({ type: "minor" });
+  };
 }

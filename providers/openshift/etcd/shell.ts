@@ -1,5 +1,5 @@
 /** Shell functions that run etcdctl on a master, wherever it is installed there. */
-import { quote } from "../../text/quote.ts";
+import { quote, sh } from "../../text/quote.ts";
 import { bracketed } from "../host/addresses.ts";
 import { adminEnvironment, certificateOptions } from "./command.ts";
 
@@ -30,3 +30,15 @@ export const etcdQuestions = `checked members e3 member list
 checked status e3 endpoint status -w json
 checked health e3 endpoint health
 checked alarms e3 alarm list`;
+
+/**
+ * Already so when `from` is not there. Not done, by exit code 1 and one line of stderr: while an etcd may still use it, or the new name is taken.
+ * @param manifest of the static pod
+ */
+export const setAsideScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
+  sh`[ -e ${from} ] || exit 0
+if [ -e ${manifest} ]; then echo 'etcd.yaml is still among the static pods' >&2; exit 1; fi
+out=$(ss -ltn 'sport = :2379') || exit 1
+if printf '%s' "$out" | grep -q LISTEN; then echo 'port 2379 is still open' >&2; exit 1; fi
+if [ -e ${to} ]; then echo ${to} is there already >&2; exit 1; fi
+mv -T ${from} ${to} && [ ! -e ${from} ] && [ -e ${to} ]`;

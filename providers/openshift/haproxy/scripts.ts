@@ -1,7 +1,8 @@
 /** Pure: what is run on a load balancer, each in one command: drain and wait, reload, prove. */
-import { quote, sh } from "../../text/quote.ts";
+import { maskLine } from "../../text/mask.ts";
+import { escapeControls, lastLines, quote, sh } from "../../text/quote.ts";
 import { readinessShell } from "../host/probe.ts";
-import { askSocketShell, startTimeShell, portOfApi } from "./probe.ts";
+import { askSocketShell, portOfApi, startTimeShell } from "./probe.ts";
 import { type PoolServer, backendOf } from "./switch.ts";
 
 /** What the statistics must show of a server. */
@@ -151,3 +152,9 @@ while :; do
 done
 `;
 };
+
+/** What haproxy said, for people. */
+export const haproxyOutput = (output: string): string =>
+  lastLines(output, 8)
+    .map((line) => `  ${maskLine(escapeControls(line))}`)
+    .join("\n");

@@ -1,7 +1,6 @@
 /** What every host is asked, read from the parts of its answer. */
 import { createHash } from "node:crypto";
 import { escapeControls, lastLines } from "../../text/quote.ts";
-import type { ClockDifference } from "./clocks.ts";
 import type { AnswerPart } from "./framed-answers.ts";
 
 /** Could not be asked, and why. */
@@ -128,3 +127,19 @@ export function readinessOf(part: AnswerPart | undefined): Readiness {
 
 /** `Object.entries` that keeps the type of the values. */
 export const typedEntries = <T>(record: Readonly<Record<string, T>>): [string, T][] => Object.entries(record);
+
+/** Seconds that a host's clock is ahead of this machine's: at least, and at most. Negative: behind. */
+export interface ClockDifference {
+  readonly least: number;
+  readonly most: number;
+}
+
+/**
+ * @param time what the host said, whole seconds since the epoch; 0: it could not
+ * @param asked by this machine's clock, in milliseconds since the epoch
+ * @param answered the same, later: the host looked at its clock in between
+ */
+export function clockDifference(time: number, asked: number, answered: number): ClockDifference | undefined {
+  if (!(time > 0) || answered < asked) return undefined;
+  return { least: time - answered / 1000, most: time + 1 - asked / 1000 };
+}

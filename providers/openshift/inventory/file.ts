@@ -1,7 +1,6 @@
 /** Pure: an inventory file in either form, read once, and what may be made of it. */
-import { dropFromIni, inventoryOfIni } from "./ini/edit.ts";
+import { dropFromIni, inventoryOfIni, toFrontOfIni } from "./ini/edit.ts";
 import { readIni } from "./ini/read.ts";
-import { toFrontOfIni } from "./ini/to-front.ts";
 import type { MoveToFront } from "./model/first.ts";
 import type { GroupPlace, Inventory, InventoryForm } from "./model/inventory.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";

@@ -1,8 +1,7 @@
 /** Clocks of masters and hosts of etcd that are wrong. */
 import { type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
-import type { ClockDifference } from "../../openshift/host/clocks.ts";
-import { isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { type ClockDifference, isReachable, typedEntries } from "../../openshift/host/facts.ts";
 import { allWithRole } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 

@@ -1,6 +1,5 @@
 /** A machine at the address of a host that leaves is touched only where it is that host. */
-import type { RememberedHosts } from "../../change/known-host.ts";
-import type { Change, World } from "../../change/world.ts";
+import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";

@@ -1,7 +1,7 @@
 /** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
 import { type PreflightCheck, hostNamesIn, trueUnlessRefused } from "../../change/judgement.ts";
 import { memberOfHost, stayingEtcd } from "../../change/members.ts";
-import { isLeftInCluster } from "../../change/removals.ts";
+import { isLeftInCluster } from "../../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../../change/world.ts";
 import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";

@@ -1,4 +1,6 @@
 import type { Readable } from "node:stream";
+import type { Unreachable } from "../../openshift/host/facts.ts";
+import { messageOf } from "../../text/refusal.ts";
 import type { RemoteError } from "./errors.ts";
 
 /** How a command is run. */
@@ -95,3 +97,18 @@ export interface RemoteHost {
 
 /** Anything that runs scripts: a host, or this machine. */
 export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
+
+/** Asks a host by a script, and reads what it printed, whatever its exit status. Never throws. */
+export async function askHost<T>(
+  host: ScriptRunner,
+  script: string,
+  o: Pick<CommandOptions, "what" | "deadline" | "limit">,
+  read: (stdout: string) => T,
+): Promise<T | Unreachable> {
+  try {
+    const { stdout } = await host.ask(script, { ...o, ok: "any" });
+    return read(stdout);
+  } catch (error) {
+    return { unreachable: messageOf(error) };
+  }
+}

@@ -2,15 +2,17 @@
  * The hosts, through SSH: one connection each, opened when first needed, shared by everyone, opened anew after it was lost.
  * Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
  */
+import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import { commandSent } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { runConcurrently } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { NoConnection, OnlyGroupExchange, openConnection, openTunnel, type Endpoint } from "./connect.ts";
+import { type Endpoint, NoConnection, OnlyGroupExchange, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
-import { loadIdentity, type SshIdentity } from "./private-key.ts";
-import { requireQuietLogIn } from "./quiet-login.ts";
+import { startCommand } from "./exec.ts";
+import { collectOutput } from "./output.ts";
+import { type SshIdentity, loadIdentity } from "./private-key.ts";
 import type { HostContext } from "./send-command.ts";
 import { type Bastion, type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
 import { SshHost } from "./ssh-host.ts";
@@ -189,4 +191,27 @@ const isBastion = (key: string): boolean => key.startsWith(" ");
 async function hangUp(line: Promise<SshConnection> | undefined): Promise<void> {
   const opened = await line?.catch(() => undefined);
   await opened?.close();
+}
+
+/** Milliseconds that a command which does nothing may take. */
+const patience = 15_000;
+/** Bytes that are read of what is printed. */
+const limit = 4096;
+
+/**
+ * Runs a command that prints nothing. Other faults of the host are left to the first real command, which reports them.
+ * @throws NoConnection when something is printed all the same; the connection is closed then
+ */
+export async function requireQuietLogIn(line: SshConnection): Promise<SshConnection> {
+  const running = await startCommand(line, "exec /bin/sh -c :", patience).catch(() => undefined);
+  if (running === undefined) return line;
+  const got = await collectOutput(running, { deadline: patience, limit });
+  if (got.stdout.length === 0 && got.cut !== "limit") return line;
+  await line.close();
+  const [first = ""] = got.stdout.toString("utf8", 0, 200).trimStart().split("\n");
+  const seen = got.stdout.length === 0 ? `more than ${limit} bytes` : escapeControls(first);
+  throw new NoConnection(
+    `the log-in shell there prints something before any command has run: ${seen}`,
+    "make its rc file (~/.bashrc, /etc/bashrc, /etc/profile.d) silent where the shell is not interactive, or remove the forced command",
+  );
 }

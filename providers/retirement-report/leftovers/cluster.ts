@@ -2,8 +2,8 @@
  * Pure: the look at the cluster's objects for who is still named there, asked once through a master that stays, and the reader of what it prints. Which
  * object and which of its keys comes back, never a value. A namespace or a kind that the cluster has not is no error.
  */
-import { scriptInParts, answerParts } from "../../openshift/host/framed-answers.ts";
-import { clusterShell } from "../../openshift/cluster/shell.ts";
+import { clusterShell } from "../../openshift/cluster/probe.ts";
+import { answerParts, scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../../text/quote.ts";
 import type { HostPatterns } from "./words.ts";
 

@@ -1,6 +1,5 @@
 /** The known places of a cluster's hosts where a master is named, and what to do where it still is and no resource of the chain takes it out. */
-import { globExpression } from "../../text/glob.ts";
-import { sh } from "../../text/quote.ts";
+import { globExpression, sh } from "../../text/quote.ts";
 
 /** Where the API is reached without the hosts that leave. */
 export interface ApiUrl {

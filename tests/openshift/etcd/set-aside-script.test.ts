@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { setAsideScript } from "../../../providers/openshift/etcd/set-aside-script.ts";
+import { setAsideScript } from "../../../providers/openshift/etcd/shell.ts";
 import { PlayedHost, shells } from "../played-host.ts";
 
 for (const shell of shells)

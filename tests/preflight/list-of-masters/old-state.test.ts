@@ -1,7 +1,7 @@
 /** A state that is older than the retirement of master-3: it lists four, of which three are declared. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { clusterPlans } from "../../../providers/change/removals.ts";
+import { clusterPlans } from "../../../providers/change/planner.ts";
 import type { World } from "../../../providers/change/world.ts";
 import { planStaticPods } from "../../../providers/static-pods/plan.ts";
 import {

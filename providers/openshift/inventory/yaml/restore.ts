@@ -4,16 +4,14 @@
  * an anchor come back byte for byte.
  */
 import { alignLines } from "../../../text/align-lines.ts";
-import { type Insertion, joinLines, splitLines, withInsertions } from "../../../text/lines.ts";
+import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../../text/lines.ts";
 import { Refusal, unlessRefused } from "../../../text/refusal.ts";
 import { differentKey } from "../model/compare.ts";
 import type { GroupPlace } from "../model/inventory.ts";
 import { expandPattern, patternsWithout } from "../model/ranges.ts";
-import { cutPair, joinPairs, placeOfPair, pairWithPattern } from "./cut.ts";
-import { type Hunk, hunksOf, applyHunks } from "./hunks.ts";
-import { type PlacedLine, placeLines } from "./lines.ts";
+import { cutPair, joinPairs, pairWithPattern, placeOfPair } from "./cut.ts";
 import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
-import { applySplices } from "./splice.ts";
+import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
 /** See `restoreNames`. */
 export function restoreToYaml(
@@ -200,4 +198,84 @@ function readRestoredText(text: string): YamlInventory {
       throw new Refusal("no-way-back", `with its former lines it would not be understood (${error.message})`);
     throw error;
   }
+}
+
+/** Pure: the lines of a YAML inventory, each with the keys above it by indentation: enough to find it in another version of the file. */
+export interface PlacedLine {
+  readonly body: string;
+  /** Of a blank line, -1. */
+  readonly indent: number;
+  /** Keys of the mappings that it is in, outermost first, with NUL between. */
+  readonly path: string;
+  /** The path of what is below it; undefined where it has no key. */
+  readonly owns: string | undefined;
+  /** Equal for lines that stand for each other: a pair keeps its place when its value, or the comment behind it, was changed. */
+  readonly key: string;
+}
+
+const KEY = /^\s*(?:"([^"]*)"|'([^']*)'|([^\s#"'][^#]*?))\s*:(?=\s|$)/;
+
+export function placeLines(text: string): PlacedLine[] {
+  const open: { indent: number; key: string }[] = [];
+  return splitLines(text).map(({ body }) => {
+    const indent = body.trim() === "" ? -1 : body.length - body.trimStart().length;
+    const [, double, single, plain] = KEY.exec(body) ?? [];
+    const key = double ?? single ?? plain;
+    if (key !== undefined) while ((open.at(-1)?.indent ?? -1) >= indent) open.pop();
+    const path = open
+      .filter((one) => indent < 0 || one.indent < indent)
+      .map((one) => one.key)
+      .join("\0");
+    if (key === undefined) return { body, indent, path, owns: undefined, key: `${path}\0\0${body.trim()}` };
+    open.push({ indent, key });
+    const owns = path === "" ? key : `${path}\0${key}`;
+    return { body, indent, path, owns, key: `${owns}:` };
+  });
+}
+
+/** Lines of a text, and those that stand there after the change. */
+export interface Hunk {
+  /** 0-based, in the text. */
+  readonly from: number;
+  readonly lines: readonly TextLine[];
+  /** 0-based, in the changed text. */
+  readonly at: number;
+  readonly rest: readonly TextLine[];
+}
+
+/** Changes that touch each other become one hunk. */
+export function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
+  const ranges: { from: number; to: number; splices: Splice[] }[] = [];
+  for (const splice of splices.toSorted((a, b) => a.from - b.from || a.to - b.to)) {
+    const from = lineStart(text, splice.from);
+    const isWhole = splice.to === lineStart(text, splice.to);
+    const to = isWhole && (splice.to > splice.from || splice.from === from) ? splice.to : lineEnd(text, splice.to);
+    const last = ranges.at(-1);
+    if (last !== undefined && from <= last.to) {
+      last.to = Math.max(last.to, to);
+      last.splices.push(splice);
+    } else ranges.push({ from, to, splices: [splice] });
+  }
+  let shift = 0;
+  return ranges.map((range) => {
+    const moved = range.splices.map((one) => ({ ...one, from: one.from - range.from, to: one.to - range.from }));
+    const lines = splitLines(text.slice(range.from, range.to));
+    const rest = splitLines(applySplices(text.slice(range.from, range.to), moved));
+    const from = splitLines(text.slice(0, range.from)).length;
+    const at = from + shift;
+    shift += rest.length - lines.length;
+    return { from, lines, at, rest };
+  });
+}
+
+/** The changed text. */
+export function applyHunks(text: string, hunks: readonly Hunk[]): string {
+  const lines = splitLines(text);
+  const changed = hunks
+    .toReversed()
+    .reduce<readonly TextLine[]>(
+      (now, { from, lines: { length }, rest }) => [...now.slice(0, from), ...rest, ...now.slice(from + length)],
+      lines,
+    );
+  return changed.map(({ body, eol }) => body + eol).join("");
 }

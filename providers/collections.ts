@@ -1,0 +1,39 @@
+/** Operations on maps keyed by name, and on lists, that JavaScript lacks. All keep the order. */
+
+type ByName<T> = Readonly<Record<string, T>>;
+
+/** The same keys with other values; a key whose new value is undefined is left out. */
+export const mapValues = <T, U>(map: ByName<T>, change: (value: T, key: string) => U | undefined): Record<string, U> =>
+  Object.fromEntries(
+    Object.entries(map).flatMap(([key, value]) => {
+      const changed = change(value, key);
+      return changed === undefined ? [] : [[key, changed]];
+    }),
+  );
+
+/** The same keys with other values, which are all awaited at the same time. */
+export async function awaitValues<T, U>(
+  map: ByName<T>,
+  change: (value: T, key: string) => Promise<U>,
+): Promise<Record<string, U>> {
+  const entries = Object.entries(map).map(async ([key, value]) => [key, await change(value, key)] as const);
+  return Object.fromEntries(await Promise.all(entries));
+}
+
+export const filterKeys = <T>(map: ByName<T>, keeps: (key: string, value: T) => boolean): Record<string, T> =>
+  Object.fromEntries(Object.entries(map).filter(([key, value]) => keeps(key, value)));
+
+export const sumOf = <T>(items: readonly T[], amount: (item: T) => number): number =>
+  items.reduce((sum, item) => sum + amount(item), 0);
+
+/** `Map.groupBy`, which Node 20 lacks. */
+export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
+  const groups = new Map<K, [T, ...T[]]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [item]);
+    else group.push(item);
+  }
+  return groups;
+}

@@ -1,7 +1,4 @@
-/**
- * The chain of a decommission: its resources, in the order in which each waits for the one before. A new resource is a folder and a line here: what it looks
- * at, plans, does and tells stands in its `resource.ts`, and everybody else reads it from this list.
- */
+/** The resources of a retirement, in their order. A new resource is a folder with a `resource.ts`, and a line here. */
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { type StepAction, type StepActions, applyEdit, hostOfChange } from "./change/apply-context.ts";
@@ -55,9 +52,9 @@ export const stepActions = Object.assign(
 /** @see Change.removals */
 export const removalPlansFor = (settings: Settings): RemovalPlan[] =>
   resourceKinds.flatMap((kind) =>
-    (kind.removals?.(settings) ?? []).map((one) => ({
+    (kind.removals?.(settings) ?? []).map((removal) => ({
       type: kind.type,
-      ...one,
-      plan: (world, change) => one.plan(world, withoutSucceeded(change)),
+      ...removal,
+      plan: (world, change) => removal.plan(world, withoutSucceeded(change)),
     })),
   );

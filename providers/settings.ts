@@ -1,7 +1,4 @@
-/**
- * The stack's configuration, checked: unknown keys, wrong types and impossible names are told with the key's path, what was seen and
- * what is expected. The names are fixed: they are the administrator's interface.
- */
+/** The stack's configuration and its checks. The keys' names never change: they are the administrator's interface. */
 import { z } from "zod";
 import { canonicalAddress } from "./openshift/host/addresses.ts";
 import type { HostAddresses } from "./openshift/host/facts.ts";
@@ -47,7 +44,7 @@ const bastion = z.strictObject({
   privateKeyPath: oneLine.optional(),
 });
 
-/** What one host may have of its own, over the common `ssh`. */
+/** SSH settings by which one host overrides the common `ssh`. */
 export const logInFields = {
   // where SSH reaches it, if the cluster knows it by another address
   sshAddress: address.optional(),
@@ -71,8 +68,7 @@ const haproxy = z.strictObject({
       error: "expected a systemd unit's name, without .service",
     })
     .default("haproxy"),
-  // seconds that the sessions of a server that goes out are waited for
-  // seconds; without it 60, and less where nothing ends any more
+  // seconds to wait for the sessions of a server that goes out; by default 60, or less once no session ends
   drain: z.int().min(0).max(3600).optional(),
   restart: z.boolean().default(false),
   // where the API answers through it; without one its own address, port 8443
@@ -87,14 +83,14 @@ const byCommand = z.strictObject({
   kind: z.literal("command"),
   set: oneLine,
   verify: oneLine,
-  // where the masters' APIs listen, as the pool that its commands are told has it
+  // the port of the masters' APIs in the pool that its commands are given
   apiPort: port.default(8443),
   environment: z
     .record(variable, z.string().regex(/^[^\0]*$/, { error: "expected text (in YAML, in quotes), without NUL" }))
     .default({}),
 });
 
-/** Where else than here a snapshot's restore is rehearsed. What is no object is told what all may be said. */
+/** Another host on which a snapshot's restore is rehearsed. Anything but an object gets the list of all forms. */
 const rehearsalHost = z.strictObject(
   { host: hostName, address },
   {
@@ -151,8 +147,8 @@ export const settingsSchema = z.strictObject({
     .strictObject({
       // hosts with a member of etcd that are no masters; a master may be without a member then
       hosts: z.record(hostName, host).default({}),
-      // etcd's data of a host whose member is removed: false leaves it where it is; true renames it, on that host and by the run that removes
-      // the member, to /var/lib/etcd/member.removed-<run>, so that no etcd starts on it again. Nothing is ever deleted
+      // true: the run that removes a member renames its data to /var/lib/etcd/member.removed-<run>, so that no etcd
+      // starts on it again. Nothing is ever deleted
       purge: z.boolean().default(false),
     })
     .prefault({}),
@@ -162,9 +158,9 @@ export const settingsSchema = z.strictObject({
       atOnce: z.int().min(1).max(100).default(10),
     })
     .prefault({}),
-  // the APIs of masters that stay, once their configuration is edited; later: they go on as they are until this is `now` again
+  // when the staying APIs restart after their configuration is edited; later: not until this is `now` again
   restart: z.enum(["now", "later"]).default("now"),
-  // on a retired host; destroy: the last step of a retirement destroys those that an archive of it off the host holds
+  // destroy: a retirement ends by destroying those credentials on the host that an off-host archive holds
   credentials: z.enum(["keep", "destroy"]).default("keep"),
   acknowledge: z
     .array(
@@ -179,7 +175,7 @@ export const settingsSchema = z.strictObject({
         ),
     )
     .default([]),
-  // faults on purpose are listened to
+  // allows fault injection
   lab: z.boolean().default(false),
 });
 
@@ -213,7 +209,7 @@ export const unknownKeys = (keys: readonly string[]): string[] =>
     .map((key) => key.slice("openshift-masters:".length))
     .filter((key) => !(settingKeys as readonly string[]).includes(key));
 
-/** Keys of ours below a name that is nearly `openshift-masters`: nothing would read them, and nobody would miss them. */
+/** Our keys below a misspelt `openshift-masters`: they would be ignored without a word. */
 export const misspeltKeys = (keys: readonly string[]): string[] =>
   keys.filter((key) => {
     const [prefix = "", name = ""] = key.split(":");
@@ -221,7 +217,7 @@ export const misspeltKeys = (keys: readonly string[]): string[] =>
     return isNearly && (settingKeys as readonly string[]).includes(name);
   });
 
-/** A scalar is no JSON: it stays the text it is, and is told as such where an object is expected. */
+/** Parses a value as JSON; anything else stays text, so that a refusal can quote it. */
 export function configuredValue(text: string | undefined): unknown {
   if (text === undefined || text === "") return undefined;
   try {
@@ -262,9 +258,9 @@ function complaint(issue: Issue, given: unknown): string[] {
   const where = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
   if (issue.code === "unrecognized_keys")
     return issue.keys.map((key) => `${where}${where.endsWith(":") ? "" : "."}${key}: there is no such key`);
-  const seen = issue.path.some(isSecret) ? "" : `, got ${shownValue(valueAt(given, issue.path))}`;
-  const inner = issue.code === "invalid_key" ? issue.issues.map((one) => one.message).join(", ") : issue.message;
-  return [`${where}: ${inner}${issue.code === "invalid_key" ? `, got ${shownValue(issue.path.at(-1))}` : seen}`];
+  const got = issue.path.some(isSecret) ? "" : `, got ${shownValue(valueAt(given, issue.path))}`;
+  const inner = issue.code === "invalid_key" ? issue.issues.map((cause) => cause.message).join(", ") : issue.message;
+  return [`${where}: ${inner}${issue.code === "invalid_key" ? `, got ${shownValue(issue.path.at(-1))}` : got}`];
 }
 
 const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
@@ -274,7 +270,7 @@ const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
     given,
   );
 
-/** What lies below these keys is never told. */
+/** Values below these keys never appear in a message. */
 const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
 
 function shownValue(value: unknown): string {
@@ -287,7 +283,7 @@ function duplicates(settings: Settings): string[] {
   const places = new Map<string, string>();
   const wrong: string[] = [];
   for (const [group, hosts] of [
-    ...(["masters", "loadBalancers", "nodes"] as const).map((one) => [one, settings[one]] as const),
+    ...(["masters", "loadBalancers", "nodes"] as const).map((key) => [key, settings[key]] as const),
     // etcd may run on a host that is a node or a load balancer besides
     ["etcd.hosts", declaredOnlyForEtcd(settings.etcd.hosts, { ...settings.nodes, ...settings.loadBalancers })] as const,
   ])
@@ -307,7 +303,7 @@ function duplicates(settings: Settings): string[] {
   return wrong;
 }
 
-/** Hosts that are declared elsewhere with the same address are no second ones. */
+/** Leaves out hosts of etcd that are also declared in another role with the same address. */
 const declaredOnlyForEtcd = (
   hosts: Settings["etcd"]["hosts"],
   others: Readonly<Record<string, object>>,
@@ -319,7 +315,7 @@ const declaredOnlyForEtcd = (
     }),
   );
 
-/** The rehearsal host may be one that is declared already; then it is that one. */
+/** A rehearsal host that is declared elsewhere too must have the same address there. */
 function otherAddress({ backup: { rehearsal }, ...settings }: Settings): string[] {
   if (typeof rehearsal === "boolean") return [];
   return (["masters", "loadBalancers", "nodes"] as const).flatMap((group) => {

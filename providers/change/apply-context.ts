@@ -1,4 +1,4 @@
-/** What every step's interpreter gets: the session, the change, and a voice. */
+/** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
 import type { Session } from "../lifecycle/session.ts";
 import { clusterFacts } from "../openshift/cluster/facts.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
@@ -37,11 +37,10 @@ export function hostOfChange(context: StepContext, name: string): RemoteHost {
 export const permitChange = (context: StepContext): Promise<void> => context.session.permit(context.change);
 
 /**
- * Asks until the answer is there.
- * @param seconds how long, at most
- * @param ask undefined = not yet; told to `say` every 15 s
- * @param every seconds between two questions, or what gives them for the nth pause, from 0
- * @throws Error with `what` and the last that was seen
+ * Asks until the answer is `done`; meanwhile it reports what was `seen` every 15 s.
+ * @param seconds the longest wait
+ * @param every seconds between two questions, or a function of the number of pauses so far
+ * @throws Error with `what` and the last answer
  */
 export async function waitForAnswer<T>(
   context: StepContext,
@@ -51,22 +50,22 @@ export async function waitForAnswer<T>(
   every: number | ((pauses: number) => number) = 1,
 ): Promise<T> {
   const started = Date.now();
-  let told = started;
+  let reportedAt = started;
   for (let pauses = 0; ; pauses += 1) {
     await requireEngine();
     const answer = await ask();
     if ("done" in answer) return answer.done;
     const elapsed = (Date.now() - started) / 1000;
     if (elapsed > seconds) throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${answer.seen}`);
-    if (Date.now() - told > 15_000) {
-      told = Date.now();
+    if (Date.now() - reportedAt > 15_000) {
+      reportedAt = Date.now();
       context.say(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${answer.seen}`);
     }
     await waitSeconds(typeof every === "number" ? every : every(pauses));
   }
 }
 
-/** Kept copies carry the run's name, so that two runs never meet. */
+/** A kept copy carries the run's name, so that no run overwrites that of another. */
 export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
 /** How a kind of step is done on the hosts. Each resource has those of its own steps. */
@@ -77,11 +76,11 @@ export interface StepAction<Name extends keyof Steps> {
    * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
    */
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
-  /** What of the hosts may be otherwise after it, and is asked anew: nothing that any step is planned by, what its own host shows, or else everything. */
+  /** Which cached facts the step outdates: none, those of its host, or (by default) all. */
   readonly changes?: "nothing" | "host";
-  /** After a lost answer: why the hosts do not show it done, where the plan alone does not ask for all that `apply` proves. */
+  /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
   readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
-  /** After a lost answer: seconds that it may take to show, on the host that was told; otherwise 10. */
+  /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
   readonly patience?: number;
 }
 

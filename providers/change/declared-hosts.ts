@@ -1,10 +1,10 @@
-/** What is declared is declared, in whatever role: nothing of it is taken away on behalf of a host that leaves. */
+/** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { typedEntries } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { Change } from "./world.ts";
 
-/** A declared host that has something of one that leaves. */
+/** A declared host that has the name or address of a leaving one. */
 export interface Successor {
   readonly name: string;
   /** Where it is declared, below `openshift-masters:`. */
@@ -40,16 +40,18 @@ function declaredEntries({
 /** The declared host that has this one's name or address now. */
 export function successorOf(name: string, change: Change): Successor | undefined {
   const { leaves, logIns = {} } = change;
-  const own = new Set([leaves[name]?.address ?? name, logIns[name]?.sshAddress ?? name].map(canonicalAddress));
+  const addresses = new Set([leaves[name]?.address ?? name, logIns[name]?.sshAddress ?? name].map(canonicalAddress));
   for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
     if (other === name) return { name: other, role, by: `the name ${name}` };
-    const shared = [address, sshAddress].find((one) => one !== undefined && own.has(canonicalAddress(one)));
+    const shared = [address, sshAddress].find(
+      (candidate) => candidate !== undefined && addresses.has(canonicalAddress(candidate)),
+    );
     if (shared !== undefined) return { name: other, role, by: `the address ${shared}` };
   }
   return undefined;
 }
 
-/** The same change without those leaving hosts whose name or address a declared one has: no plan is made for them, whoever asks. */
+/** The change without the leaving hosts that have a successor: no plan is ever made for them. */
 export function withoutSucceeded(change: Change): Change {
   const leaves = typedEntries(change.leaves).filter(([name]) => successorOf(name, change) === undefined);
   return leaves.length === Object.keys(change.leaves).length

@@ -9,36 +9,40 @@ import type { Change, World } from "./world.ts";
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 
 /**
- * The same change with every other name and address that was seen of its hosts, or is remembered of them. What two of them are called counts for none.
- * @param seen whose Nodes have the names of the cluster, or those that are declared
+ * Adds the other names and addresses of the change's hosts. A name that two hosts share identifies neither.
+ * @param world its Nodes may have the cluster's names or the declared ones
  */
-export function withSeenNames(seen: HostsAndCluster, change: Change): Change {
+export function withSeenNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
   const hosts = allWithRole(change, "master", "etcd");
-  const found = Object.entries(hosts).map(([name, address]) => ({ name, address, ...seenNamesOf(seen, change, name) }));
+  const identities = Object.entries(hosts).map(([name, address]) => ({
+    name,
+    address,
+    ...seenNamesOf(world, change, name),
+  }));
   const owners = new Map<string, Set<string>>();
-  const own = (name: string, one: string): unknown =>
-    owners.set(canonicalAddress(one), (owners.get(canonicalAddress(one)) ?? new Set()).add(name));
-  for (const [name, one] of Object.entries<object>({ ...nodes, ...loadBalancers }))
-    for (const each of [name, "address" in one ? String(one.address) : name]) own(name, each);
-  for (const { name, address, node, others } of found)
-    for (const one of [name, address, node, ...others]) own(name, one);
-  const isOnly = (one: string): boolean => owners.get(canonicalAddress(one))?.size === 1;
-  const called = found.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
+  const claim = (name: string, alias: string): unknown =>
+    owners.set(canonicalAddress(alias), (owners.get(canonicalAddress(alias)) ?? new Set()).add(name));
+  for (const [name, entry] of Object.entries<object>({ ...nodes, ...loadBalancers }))
+    for (const each of [name, "address" in entry ? String(entry.address) : name]) claim(name, each);
+  for (const { name, address, node, others } of identities)
+    for (const alias of [name, address, node, ...others]) claim(name, alias);
+  const isOnly = (alias: string): boolean => owners.get(canonicalAddress(alias))?.size === 1;
+  const called = identities.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
     const isKnown = addressMatcher({ name, addresses: [address, node] });
-    const more = [...new Set(others)].filter((one) => !isKnown(one) && isOnly(one));
+    const more = [...new Set(others)].filter((alias) => !isKnown(alias) && isOnly(alias));
     const isOther = node !== name && isOnly(node);
     const port = apiPort === usualApiPort ? {} : { apiPort };
     const isNews = isOther || more.length > 0 || apiPort !== usualApiPort;
     return isNews ? [[name, { ...(isOther && { node }), others: more, ...port }]] : [];
   });
-  return { ...change, stays: withEtcdRoles(seen, change.stays), called: Object.fromEntries(called) };
+  return { ...change, stays: withEtcdRoles(world, change.stays), called: Object.fromEntries(called) };
 }
 
-/** The same hosts, those masters without the role of etcd that have nothing of it while others have. */
-function withEtcdRoles(seen: HostsAndCluster, hosts: ClusterHosts): ClusterHosts {
+/** Takes the role of etcd from masters that have no etcd while other hosts have one. */
+function withEtcdRoles(world: HostsAndCluster, hosts: ClusterHosts): ClusterHosts {
   const masters = withRole(hosts, "master");
-  const without = Object.keys(masters).filter((name) => !canHaveEtcd(seen.hosts[name]));
+  const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
   const hasOthers = Object.keys(withRole(hosts, "etcd")).some((name) => !(name in masters));
   const isApart = hasOthers || without.length < Object.keys(masters).length;
   return Object.fromEntries(
@@ -51,14 +55,14 @@ function withEtcdRoles(seen: HostsAndCluster, hosts: ClusterHosts): ClusterHosts
   );
 }
 
-/** Etcd runs there, or is to; of a host that could not be asked it is believed. */
+/** etcd runs there or is set up to; this is assumed of a host that could not be asked. */
 export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean =>
   !isReachable(facts) ||
   facts.files.etcdConf !== undefined ||
   facts.pods.includes("etcd.yaml") ||
   facts.listeners.some(({ port }) => port === 2379);
 
-/** Names that any host may give itself say nothing. */
+/** Names that every host has, such as localhost, identify none. */
 const isDistinctive = (name: string): boolean =>
   /^[\x21-\x7e]+$/.test(name) && !/^(?:localhost\b.*|127\..*|::1)$/i.test(name);
 
@@ -68,12 +72,12 @@ interface SeenNames {
   readonly apiPort: number;
 }
 
-function seenNamesOf(seen: HostsAndCluster, change: Change, name: string): SeenNames {
-  const { hosts } = seen;
+function seenNamesOf(world: HostsAndCluster, change: Change, name: string): SeenNames {
+  const { hosts } = world;
   const facts = hosts[name];
   const before = change.called?.[name];
-  const others = otherNames(seen, change, name);
-  const nodes = possibleNodes(seen, change, name);
+  const others = otherNames(world, change, name);
+  const nodes = possibleNodes(world, change, name);
   const [node] = nodes.length === 1 ? nodes : [];
   return {
     node: (node && (node.called ?? node.name)) ?? before?.node ?? name,
@@ -89,33 +93,35 @@ function otherNames({ hosts }: HostsAndCluster, change: Change, name: string): s
   return [...(change.called?.[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
 }
 
-/** The Nodes that a declared host may be: by its name, by that of its Node before, by what it calls itself, or by its address. */
-export function possibleNodes(seen: HostsAndCluster, change: Change, name: string): ClusterNode[] {
-  if (!isReachable(seen.cluster)) return [];
-  const { nodes } = seen.cluster;
+/** The Nodes that may be a declared host's: by its name, its earlier Node name, its own names, or its address. */
+export function possibleNodes(world: HostsAndCluster, change: Change, name: string): ClusterNode[] {
+  if (!isReachable(world.cluster)) return [];
+  const { nodes } = world.cluster;
   const { stays, leaves, called } = change;
   for (const known of [name, called?.[name]?.node]) {
-    const node = nodes.find((one) => one.name === known);
+    const node = nodes.find((candidate) => candidate.name === known);
     if (node !== undefined) return [node];
   }
-  const free = nodes.filter(({ name: one }) => ![stays, leaves].some((hosts) => hasRole(hosts, one, "master", "node")));
+  const free = nodes.filter(
+    ({ name: node }) => ![stays, leaves].some((hosts) => hasRole(hosts, node, "master", "node")),
+  );
   const { addresses } = identityOf(name, change);
-  const own = [...addresses, ...otherNames(seen, change, name)];
-  const named = free.filter((node) => own.includes(node.name));
-  // an address that another machine has got since must not make that one the host that left
+  const aliases = [...addresses, ...otherNames(world, change, name)];
+  const named = free.filter((node) => aliases.includes(node.name));
+  // a leaving host is never matched by address: another machine may have it by now
   if (named.length > 0 || !hasRole(stays, name, "master")) return named;
   const isHost = addressMatcher({ name, addresses });
   return free.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
 }
 
-/** What the cluster says, with the names that are declared. */
+/** The cluster's facts, with Nodes and lease holders under their declared names. */
 export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, { called = {} }: KnownHosts): T {
   if (!isReachable<ClusterFacts>(cluster) || Object.keys(called).length === 0) return cluster;
   const nodes = new Map<string, string>();
   const holders = new Map<string, string>();
   for (const [name, { node, others }] of Object.entries(called)) {
     if (node !== undefined) nodes.set(node, name);
-    for (const one of [node ?? name, ...others]) holders.set(one, name);
+    for (const alias of [node ?? name, ...others]) holders.set(alias, name);
   }
   return {
     ...cluster,

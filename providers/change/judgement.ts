@@ -1,4 +1,4 @@
-/** What a check says, and how it asks what may be refused. */
+/** The result of one of Preflight's checks. */
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { Refusal, Unanswered, unlessRefused } from "../text/refusal.ts";
 import type { Change, World } from "./world.ts";
@@ -10,9 +10,9 @@ export interface Judgement {
   readonly passing: readonly Refusal[];
   /** What is worth knowing and no reason to refuse. */
   readonly notes: readonly string[];
-  /** Of these, what `--diff` alone shows: it goes as it should, or stands on the plan's page in other words. */
+  /** The notes that only `--diff` shows: they report nothing unusual, or the plan's page has them already. */
   readonly routine?: readonly string[];
-  /** What no step does and the administrator has to, in short. */
+  /** Work that is left to the administrator, in short. */
   readonly left?: readonly string[];
 }
 

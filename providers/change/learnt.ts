@@ -1,14 +1,11 @@
-/**
- * What the resources of a run learn, one after the other: the check of an earlier one finds it, and later ones are given it. Their outputs cannot carry it, since a preview does
- * not know them.
- */
+/** Facts that earlier resources of a run hand to later ones. Outputs cannot carry them: a preview has none. */
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
 import type { Departures } from "../preflight/list-of-masters/departures.ts";
 import type { RememberedHosts } from "./world.ts";
 
 export interface LearntFacts {
-  /** Who leaves, as the chain's first has judged it; undefined: it has not. */
+  /** Who leaves; undefined until Preflight has judged it. */
   readonly departures: Departures | undefined;
   /** Who the hosts were at the last `up`. */
   readonly known: RememberedHosts;

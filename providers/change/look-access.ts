@@ -1,4 +1,4 @@
-/** What a look needs of the run; the session is one. */
+/** The part of the session that a look needs. */
 import type { HostAddresses, Unreachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import type { RemoteHost } from "../remote/host/host.ts";

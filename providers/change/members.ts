@@ -24,7 +24,7 @@ export function membersToSurvey(world: World, change: Change): Record<string, Me
   );
 }
 
-/** The etcd facts of the first host that stays and could ask, in the order declared. */
+/** The etcd facts of the first staying host whose member is healthy, in the declared order. */
 export function stayingEtcd(world: World, change: Change): { host: string; etcd: EtcdFacts } | undefined {
   for (const host of Object.keys(withRole(change.stays, "etcd"))) {
     const facts = world.hosts[host];
@@ -42,26 +42,23 @@ export function membersFitting(name: string, change: KnownHosts, members: readon
   return byUrl.length > 0 ? byUrl : members.filter((member) => [name, ...identity.addresses].includes(member.name));
 }
 
-/**
- * The member of a host, as `membersFitting` finds it.
- * @throws Refusal when two members fit
- */
+/** The member of a host. @throws Refusal when two members fit */
 export function memberOfHost(
   name: string,
   change: KnownHosts,
   members: readonly ListedMember[],
 ): ListedMember | undefined {
-  const found = membersFitting(name, change, members);
-  if (found.length > 1)
+  const fitting = membersFitting(name, change, members);
+  if (fitting.length > 1)
     throw new Refusal(
       "member-ambiguous",
-      `refusing to choose: ${found.length} etcd members fit ${name}: ${found.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
+      `refusing to choose: ${fitting.length} etcd members fit ${name}: ${fitting.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
       { about: name },
     );
-  return found[0];
+  return fitting[0];
 }
 
-/** Every host's member id that is known: name → id. */
+/** The members of the staying hosts, by host name. */
 export function stayingMembers(world: World, change: Change): Record<string, { id: string; peerURL: string }> {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   return Object.fromEntries(
@@ -72,7 +69,7 @@ export function stayingMembers(world: World, change: Change): Record<string, { i
   );
 }
 
-/** Every live member under its declared name (its own where nothing is declared), with health as each host tells it. */
+/** Every member under its host's declared name, or else its own, with the health that its host reports. */
 export function observedMembers(world: World, change: Change, etcd: EtcdFacts): ObservedMember[] {
   const hosts = allWithRole(change, "etcd");
   const nameOf = new Map(
@@ -95,7 +92,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       learner: member.learner,
       alarms: etcd.alarms.filter((alarm) => alarm.memberId === member.id).map((alarm) => alarm.alarm),
       version: versionOf(status ?? (isReachable(facts) ? facts.etcd?.status : undefined)),
-      // only the survey asks all at one moment: those of a busy cluster would differ by the time between two questions
+      // only the survey asks all members at one moment; on a busy cluster other revisions cannot be compared
       revision: revisionOf(status),
     };
   });

@@ -1,4 +1,4 @@
-/** What planners share: facts that must be known, and edits of files with the host and path told. */
+/** What planners share: the facts that a plan cannot do without, and edits of files on hosts. */
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { type FileFacts, type FileReplacement, isReachable } from "../openshift/host/facts.ts";
@@ -89,7 +89,7 @@ export function answeredBalancer(world: World, change: Change, balancer: string)
 
 export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leaves).length === 0;
 
-/** Nor did anybody before: no file was edited by us that a service may not have read yet. */
+/** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
 export const nobodyEverLeft = ({ leaves, retired }: Change): boolean =>
   Object.keys({ ...retired, ...leaves }).length === 0;
 
@@ -97,14 +97,14 @@ export const nobodyEverLeft = ({ leaves, retired }: Change): boolean =>
 export const clusterPlans = (change: Change): Planner[] =>
   change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
 
-/** A file is changed, and names nobody who leaves: `masterCount` follows from the masters that stay. */
+/** An edit that takes no leaving host out, such as one of `masterCount` alone. */
 const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
 
-/** Does anything in the cluster still name the leaving hosts? Asked without visiting the hosts themselves; what cannot be told counts as yes. */
+/** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
     const steps = unlessRefused(() => plan(world, change));
-    // a server that is out of service names nobody: an administrator may have taken it out; and what waits for a restart names it no more
+    // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
     return (
       steps === undefined ||
       steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !isForOthers(step))

@@ -1,4 +1,4 @@
-/** A step was begun, and how far it came is not known: what the hosts show decides. */
+/** Decides from the hosts' facts whether a step whose answer was lost is done. */
 import { isReachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import type { Step } from "./step.ts";
@@ -6,14 +6,14 @@ import type { World } from "./world.ts";
 
 /** Does a plan that was made since still have this step? Titles may differ. */
 export const isStillDue = (step: Step, due: readonly Step[]): boolean =>
-  due.some((one) => subjectOf(one) === subjectOf(step));
+  due.some((other) => subjectOf(other) === subjectOf(step));
 
 function subjectOf(step: Step): string {
-  const of = "node" in step ? step.node : "";
+  const node = "node" in step ? step.node : "";
   return JSON.stringify([
     step.do,
     step.host,
-    typeof of === "string" ? of : of.name,
+    typeof node === "string" ? node : node.name,
     "edit" in step ? step.edit.before.path : "",
     "manifest" in step ? step.manifest : "",
     "member" in step ? step.member : "",
@@ -22,7 +22,7 @@ function subjectOf(step: Step): string {
   ]);
 }
 
-/** What is wrong on a master; one that cannot be asked is. */
+/** What is wrong on a master; being unreachable counts as a fault. */
 export function faultOnMaster(
   world: World,
   host: string,

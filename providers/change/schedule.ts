@@ -11,19 +11,20 @@ export interface ScheduleStage {
 }
 
 /**
- * Every step once, those of a host in the plan's order. Backups, one of each host, go at the same time; the steps of hosts that go `apart` are a chain
- * for each host; everything else is a stage of its own.
- * @param atOnce hosts that go apart, at most, at the same time
+ * Puts the steps into stages, keeping each host's order. Backups share a stage, and so do steps that go `apart`; every
+ * other step is a stage of its own.
+ * @param atOnce the most hosts that go apart at the same time
  */
 export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStage[] {
   const stages: { chains: Step[][]; atOnce: number; apart: boolean }[] = [];
   for (const step of steps) {
     const apart = step.apart === true;
     const last = stages.at(-1);
-    const own = last?.chains.find(([first]) => first?.host === step.host);
-    const joins = last !== undefined && (apart ? last.apart : areBackups(last.chains) && step.do === "backup" && !own);
+    const chain = last?.chains.find(([first]) => first?.host === step.host);
+    const joins =
+      last !== undefined && (apart ? last.apart : areBackups(last.chains) && step.do === "backup" && !chain);
     if (!joins) stages.push({ chains: [[step]], atOnce: apart ? atOnce : 1, apart });
-    else if (own) own.push(step);
+    else if (chain) chain.push(step);
     else last.chains.push([step]);
     if (joins && !apart) last.atOnce = last.chains.length;
   }

@@ -6,7 +6,7 @@ import { maskLine } from "../text/mask.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { Step } from "./step.ts";
 
-/** Masks lines of a diff; what stands between BEGIN and END of a key is masked whole, though a hunk may show only one of the two. */
+/** Masks a diff's lines. A key is masked whole, even where a hunk shows only its BEGIN or its END. */
 function maskLines(lines: readonly string[]): string[] {
   const shown: string[] = [];
   const hide = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
@@ -63,7 +63,7 @@ export function renderSteps(steps: readonly Step[]): string {
     .join("\n");
 }
 
-/** Pure: what `pulumi refresh` says of a step that is due: what differs there, and that the next `up` mends it. Nothing is done yet. */
+/** What `pulumi refresh` says of a due step: what differs on the host, and that the next `up` mends it. */
 export function driftOfStep(step: Step): string {
   const differs = differenceOnHost(step);
   return differs === undefined

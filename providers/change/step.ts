@@ -1,10 +1,7 @@
-/**
- * The plan as data: what will be done, where, in which order. Each kind of step belongs to the resource that does it: what it has to know is declared
- * in the `steps.ts` of that resource's folder, which adds it to `Steps`.
- */
+/** The plan as data. Each resource adds its kinds of steps to `Steps`, at the top of its `plan.ts`. */
 import type { FileReplacement } from "../openshift/host/facts.ts";
 
-/** What each kind of step has to know, by its name. */
+/** The fields of each kind of step, by its name. */
 export interface Steps {
   /** A file is replaced as a whole. */
   edit: { readonly edit: FileReplacement };
@@ -17,9 +14,9 @@ export interface ShownStep {
   readonly title: string;
   /** What will be run, as far as it is known beforehand. */
   readonly commands?: readonly string[];
-  /** What goes with it, one sentence each. */
+  /** Remarks for the reader of the plan, one sentence each. */
   readonly notes?: readonly string[];
-  /** Its host goes beside others of the kind, and is left behind where a step of it fails: the rest goes on. */
+  /** Its host is worked on beside others; if the step fails, that host is left behind and the run goes on. */
   readonly apart?: true;
   /** Leaving hosts that it takes out of a file. */
   readonly takesOut?: readonly string[];

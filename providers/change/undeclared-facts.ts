@@ -1,4 +1,4 @@
-/** What is looked at besides, when a cluster is adopted that names a master which nobody declares. */
+/** Extra facts for adopting a cluster that names an undeclared master. */
 import { type FileFacts, type Unreachable, fileFromBytes } from "../openshift/host/facts.ts";
 import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
@@ -8,7 +8,7 @@ import { sh } from "../text/quote.ts";
 export interface KeptFile extends FileFacts {
   /** When it was kept: seconds since the epoch, by that host's clock. */
   readonly at: number;
-  /** Who left by the run that kept it, as that host's journal tells: names. */
+  /** Names of the hosts that this run retired, according to the load balancer's journal. */
   readonly left?: readonly string[];
 }
 
@@ -19,7 +19,7 @@ export const runThatKept = ({ path }: Pick<KeptFile, "path">): string | undefine
 export interface UndeclaredFacts {
   /** The hosts themselves, where they could be asked. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
-  /** Load balancer → of each of its files the newest copy that is kept beside it. */
+  /** Load balancer → the newest kept copy of each of its files. */
   readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
 }
 

@@ -1,4 +1,4 @@
-/** What was seen, and what is wanted: all that a plan may know. */
+/** The facts and the wanted change: all that a plan may know. */
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { StoredVolume } from "../node-drain/stored-volumes.ts";
@@ -17,7 +17,7 @@ import type { LogIns } from "./log-ins.ts";
 import type { Step } from "./step.ts";
 import type { UndeclaredFacts } from "./undeclared-facts.ts";
 
-/** Everything that was seen, of one moment. */
+/** All facts, as of one moment. */
 export interface World {
   /** Masters and hosts of etcd. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
@@ -25,7 +25,7 @@ export interface World {
   readonly nodes: Readonly<Record<string, NodeFacts | Unreachable>>;
   readonly inventory: InventoryFacts | Unreachable;
   readonly cluster: ClusterFacts | Unreachable;
-  /** What the verified archives here hold of the authorities of hosts that leave and cannot be reached; the newest first. */
+  /** For unreachable leaving hosts: the certificate authorities in their verified archives, newest first. */
   readonly archives?: Readonly<Record<string, readonly ArchivedAuthority[]>>;
   /** PodDisruptionBudgets and what they may select on the hosts that leave. */
   readonly budgets?: BudgetFacts | Unknown;
@@ -35,7 +35,7 @@ export interface World {
   readonly knownLines?: Readonly<Record<string, KnownLines>>;
   /** Who still names the hosts that leave; absent when nobody asked, or nobody leaves. */
   readonly leftovers?: Leftovers;
-  /** Where etcd's members stand, all asked at one moment; absent when nobody asked, or no member is to be removed. */
+  /** The status of all etcd members at one moment; absent when nobody asked, or no member is to be removed. */
   readonly survey?: MemberSurvey | Unknown;
   /** What Ansible itself says of the inventory's planned edit; absent when nobody asked, or there is none. */
   readonly ansible?: AnsibleAnswer;
@@ -52,36 +52,36 @@ export interface LocalFacts {
   readonly keyFlaw: string | undefined;
 }
 
-/** What is asked besides, in a round of its own, by those resources that need it; `nodes` are in every world, and are asked anew. */
+/** Facts that are only read for resources that ask for them. `nodes` are always there; asking renews them. */
 export type ExtraFacts = "leftovers" | "budgets" | "volumes" | "survey" | "nodes" | "ansible" | "git" | "undeclared";
 
 /** What is wanted: these hosts stay, those leave (or have left). */
 export interface Change extends KnownHosts {
-  /** All that leave by this change or left by an earlier one. They are remembered for the record: no host is touched for it. */
+  /** All hosts that leave now or left earlier. This is for the record: no host is touched because of it. */
   readonly retired?: HostAddresses;
   readonly settings: Settings;
-  /** How hosts are reached that have a log-in of their own: those of the configuration, and those that left. */
+  /** The hosts' own SSH settings, those of retired hosts included. */
   readonly logIns?: LogIns;
-  /** Every plan of the chain that takes away what is left of hosts that leave, in the chain's order. */
+  /** The removal plans of all resources, in the chain's order. */
   readonly removals: readonly RemovalPlan[];
 }
 
-/** From what was seen and what is wanted to the steps that are still to be done. */
+/** Computes the steps that are still to be done. */
 export type Planner = (world: World, change: Change) => Step[];
 
 /**
- * Where a host that the cluster knows no more is still named as a master: beside the servers of the API, or in the inventory's groups of masters. Elsewhere there its name and
- * address may be another host's by now.
+ * Where a host that the cluster no longer knows is still named as a master: among the API's server lines, or in the
+ * inventory's groups of masters. Anywhere else its name and address may be another host's by now.
  */
 export type Foothold = "server" | "group";
 
-/** What a resource takes away of hosts that leave. */
+/** The plan by which a resource removes the traces of leaving hosts. */
 export interface RemovalPlan {
   /** The resource's type. */
   readonly type: string;
-  /** What runs on the leaving host itself is gone with it; what the cluster has of it stays until it is taken out. */
+  /** Traces on the leaving host vanish with it; traces in the cluster stay until they are removed. */
   readonly from: "the cluster" | "the host";
-  /** What has to be seen of a host that the cluster knows no more, before its text is taken out here. */
+  /** A host that the cluster no longer knows is removed by this plan only while it has this foothold. */
   readonly foothold?: Foothold;
   readonly plan: Planner;
 }
@@ -92,11 +92,11 @@ export const isAcceptedGone = (name: string, world: World, change: Change): bool
 
 /** Who a host was at the last `up`, as the state remembers it. */
 export interface RememberedHost {
-  /** Of /etc/machine-id, hexadecimal; absent: never told. */
+  /** From /etc/machine-id, hexadecimal; absent if it was never read. */
   readonly machine?: string;
   /** Of its etcd member, hexadecimal; absent: it never had one. */
   readonly member?: string;
-  /** When its Node was created, in seconds since the epoch: one that registers again is another. Absent in states of the first releases. */
+  /** When its Node was created, in seconds since the epoch; absent in states of the first releases. */
   readonly node?: string;
   /** When its retirement began, in seconds since the epoch; absent in states of earlier releases. */
   readonly left?: string;

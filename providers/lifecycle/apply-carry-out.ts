@@ -1,4 +1,4 @@
-/** A plan is carried out: its steps in their order, hosts that go apart beside each other, and told as it goes. */
+/** Carries out a plan, stage by stage, and reports its progress. */
 import { stepActions } from "../chain.ts";
 import { type StepAction, type StepContext, permitChange } from "../change/apply-context.ts";
 import { type ScheduleStage, scheduleOf } from "../change/schedule.ts";
@@ -15,9 +15,9 @@ import { Refusal, messageOf } from "../text/refusal.ts";
 import { Interrupted } from "./interruption.ts";
 import type { Session } from "./session.ts";
 
-/** How far it went; kept while it goes, so that whoever catches a failure knows. */
+/** Updated while the plan runs, so that whoever catches a failure knows how far it came. */
 export interface StepProgress {
-  /** With Date.now() of their beginning. Those that are not done besides may have been done by half, or whole. */
+  /** Step → `Date.now()` at its start. A step that is begun and not done may have had any part of its effect. */
   readonly begun: Map<Step, number>;
   readonly done: Set<Step>;
   readonly records: { step: Step; record: object }[];
@@ -29,7 +29,7 @@ export interface PlannedSteps {
   /** The resource's type. */
   readonly resource: string;
   readonly steps: readonly Step[];
-  /** Why the step may not be done, although it is due; nothing is begun before that is known of all. */
+  /** Why a due step may not be done; asked for all steps before the first begins. */
   readonly refused: (step: Step) => Refusal | undefined;
   /** Tells which step begins: `2/3 master-0: …`, or how many hosts are done. */
   readonly begin: (text: string, step?: Step) => void;
@@ -37,37 +37,33 @@ export interface PlannedSteps {
   readonly note: (step: Step, took: string) => void;
 }
 
-/**
- * Carries out the steps.
- * @param so told of every step that is done, and of hosts that are left behind
- * @throws Refusal before anything is touched; else what the step of a host failed with that may not be left behind. Nothing runs any more then
- */
-export async function carryOutSteps(context: StepContext, order: PlannedSteps, so: StepProgress): Promise<void> {
-  for (const step of order.steps) {
-    const refusal = order.refused(step);
+/** @throws Refusal before anything is touched, or the failure of a step; no other step is running by then */
+export async function carryOutSteps(context: StepContext, plan: PlannedSteps, progress: StepProgress): Promise<void> {
+  for (const step of plan.steps) {
+    const refusal = plan.refused(step);
     if (refusal === undefined) continue;
     if (step.apart !== true) throw refusal;
-    so.left.set(step.host, refusal.message);
+    progress.left.set(step.host, refusal.message);
   }
-  for (const stage of scheduleOf(order.steps, context.change.settings.flannel.atOnce))
-    if (stage.apart) await carryOutApart(context, order, so, stage);
+  for (const stage of scheduleOf(plan.steps, context.change.settings.flannel.atOnce))
+    if (stage.apart) await carryOutApart(context, plan, progress, stage);
     else
       await runConcurrently(stage.chains, stage.atOnce, async (chain) => {
-        for (const step of chain) await carryOutStepAloud(context, order, so, step);
+        for (const step of chain) await carryOutStepAloud(context, plan, progress, step);
       });
 }
 
-/** One step, told as it begins and ends. */
+/** Carries out one step, and reports its start and end. */
 async function carryOutStepAloud(
   context: StepContext,
-  order: PlannedSteps,
-  so: StepProgress,
+  plan: PlannedSteps,
+  progress: StepProgress,
   step: Step,
 ): Promise<void> {
-  const which = `${order.steps.indexOf(step) + 1}/${order.steps.length}`;
-  order.begin(`${which} ${stepLabel(step)} …`, step);
+  const which = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
+  plan.begin(`${which} ${stepLabel(step)} …`, step);
   const say = (text: string) => context.say(`     ${text}`);
-  const took = await carryOutStep({ ...context, say }, order, so, step);
+  const took = await carryOutStep({ ...context, say }, plan, progress, step);
   context.say(`${which} done in ${took}`);
 }
 
@@ -75,7 +71,7 @@ async function carryOutStepAloud(
 async function carryOutStep(
   context: StepContext,
   { resource, steps, note }: PlannedSteps,
-  so: StepProgress,
+  progress: StepProgress,
   step: Step,
 ): Promise<string> {
   context.session.interruption.require();
@@ -83,40 +79,40 @@ async function carryOutStep(
   const point = { resource, number: steps.indexOf(step) + 1, does: step.do, host: step.host };
   const place = { resource, number: point.number, of: steps.length };
   const cut = () => context.session.connections.cut(step.host);
-  so.begun.set(step, started);
+  progress.begun.set(step, started);
   const remembered = await runWithFaults(point, () => applyStep(context, step, place), cut);
-  if (remembered !== undefined) so.records.push({ step, record: remembered });
+  if (remembered !== undefined) progress.records.push({ step, record: remembered });
   const took = `${((Date.now() - started) / 1000).toFixed(1)} s`;
   note(step, took);
-  so.done.add(step);
+  progress.done.add(step);
   return took;
 }
 
-/** Hosts beside each other; one that fails is left behind, unless nobody may go on, or what hurt it may hurt the next. */
+/** Works on several hosts at once. One that fails is left behind, unless its failure may hit the next one too. */
 async function carryOutApart(
   context: StepContext,
-  order: PlannedSteps,
-  so: StepProgress,
+  plan: PlannedSteps,
+  progress: StepProgress,
   { chains, atOnce }: ScheduleStage,
 ): Promise<void> {
   const total = chains.length;
-  const { count, stop } = countingHosts(total, so, order.begin);
-  order.begin(`${total} ${total === 1 ? "host" : "hosts"}, at most ${atOnce} at the same time …`);
+  const { count, stop } = countingHosts(total, progress, plan.begin);
+  plan.begin(`${total} ${total === 1 ? "host" : "hosts"}, at most ${atOnce} at the same time …`);
   try {
     await runConcurrently(chains, atOnce, async (chain) => {
       const host = chain[0]?.host ?? "";
       try {
-        if (!so.left.has(host))
+        if (!progress.left.has(host))
           for (const step of chain)
-            await carryOutStep({ ...context, say: (text) => context.say(`     ${text}`) }, order, so, step);
+            await carryOutStep({ ...context, say: (text) => context.say(`     ${text}`) }, plan, progress, step);
       } catch (error) {
         // pulumi is gone, or the lock, or the record: that is no fault of the host
         await permitChange(context);
         context.session.record.require();
         if (error instanceof Harm || error instanceof Interrupted) throw error;
-        so.left.set(host, messageOf(error));
+        progress.left.set(host, messageOf(error));
       }
-      if (so.left.has(host)) context.say(`     left behind: ${host}: ${so.left.get(host) ?? ""}`);
+      if (progress.left.has(host)) context.say(`     left behind: ${host}: ${progress.left.get(host) ?? ""}`);
       count();
     });
   } finally {
@@ -127,16 +123,16 @@ async function carryOutApart(
 /** Tells every 10 hosts, or after 10 s, how far it is. */
 function countingHosts(
   total: number,
-  so: StepProgress,
+  progress: StepProgress,
   say: (text: string) => void,
 ): { count: () => void; stop: () => void } {
-  let [ended, told] = [0, Date.now()];
+  let [ended, reportedAt] = [0, Date.now()];
   const tell = () => {
-    told = Date.now();
-    say(`${ended} of ${total} hosts${so.left.size === 0 ? "" : `, ${so.left.size} left behind`}`);
+    reportedAt = Date.now();
+    say(`${ended} of ${total} hosts${progress.left.size === 0 ? "" : `, ${progress.left.size} left behind`}`);
   };
   const timer = setInterval(() => {
-    if (Date.now() - told >= 9500) tell();
+    if (Date.now() - reportedAt >= 9500) tell();
   }, 10_000);
   const count = () => {
     ended += 1;
@@ -147,8 +143,8 @@ function countingHosts(
 
 /**
  * Does one step.
- * @param place where in the run it is: then it is written down in the record
- * @returns what the step leaves to be remembered: the record of a backup or snapshot, or a report
+ * @param place its position in the run; if given, the step is recorded
+ * @returns what the outputs keep: the record of a backup or snapshot, or a report
  * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
  */
 export function applyStep(context: StepContext, step: Step, place?: StepPlace): Promise<object | undefined> {
@@ -157,8 +153,8 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
     async () => {
       await permitChange(context);
       const work = async () => {
-        const left = await action.apply(context, step);
-        return typeof left === "object" && left !== null ? left : undefined;
+        const result = await action.apply(context, step);
+        return typeof result === "object" && result !== null ? result : undefined;
       };
       return place === undefined ? work() : context.session.record.step(place, step, work);
     },
@@ -174,7 +170,7 @@ const secondsToAnswer = 20;
 export async function clusterAfterFailure(session: Session, change: Change): Promise<string> {
   if (!session.telling.voice.isHeard) return "";
   session.forget();
-  const seen = await Promise.race([
+  const standing = await Promise.race([
     session
       .look(change)
       .then(
@@ -185,5 +181,5 @@ export async function clusterAfterFailure(session: Session, change: Change): Pro
       setTimeout(resolve, secondsToAnswer * 1000, `it does not answer within ${secondsToAnswer} s`).unref(),
     ),
   ]);
-  return `\nthe cluster now: ${seen}\nnothing else was begun; mend the cause, then \`pulumi up\` goes on from here`;
+  return `\nthe cluster now: ${standing}\nnothing else was begun; mend the cause, then \`pulumi up\` goes on from here`;
 }

@@ -1,6 +1,4 @@
-/**
- * The answer of a step was lost: the hosts are asked what became of it. What they show done is done; what they show undone is never repeated in the same run.
- */
+/** After a lost answer the hosts are asked whether the step is done. If not, this run never repeats it. */
 import { stepActions } from "../chain.ts";
 import type { StepAction, StepContext } from "../change/apply-context.ts";
 import { isStillDue } from "../change/read-back.ts";
@@ -16,7 +14,7 @@ import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-car
 /** Seconds between two looks. */
 const interval = 2;
 
-/** What was seen, and what is still to be done by it. */
+/** Fresh facts, and the steps that are due according to them. */
 export interface FreshPlan {
   readonly world: World;
   readonly change: Change;
@@ -29,9 +27,9 @@ const actionOf = (step: Step): StepAction<keyof Steps> => stepActions[step.do] a
 export const reasonUndone = (step: Step, { world, change, due }: FreshPlan): string | undefined =>
   isStillDue(step, due) ? "the hosts show it undone" : actionOf(step).unproved?.(step, world, change);
 
-/** Seconds that what a host was told may take to show: what was cut off here may go on over there. */
+/** Seconds to wait for a step's effect: a command that was cut off here may go on running on the host. */
 function patienceFor(step: Step, lost: unknown): number {
-  // of a load balancer, nothing was told to the master itself, or it has been done
+  // if a load balancer's answer was lost, no command is under way on the master itself
   const isOwn = unknownOutcomes(lost).some(({ host }) => host === step.host);
   return (isOwn ? actionOf(step).patience : undefined) ?? 10;
 }
@@ -70,27 +68,29 @@ export async function readStepsBack(
 }
 
 /**
- * Carries an order out. Where an answer is lost, it is read back what became of the step.
- * @param look undefined: what the steps do does not follow from what the hosts show
- * @returns what is left to do then; undefined: it went to its end
+ * Carries out a plan, and reads a step back if its answer is lost.
+ * @param look undefined for steps whose effect the hosts do not show
+ * @returns the steps that are left after reading back; undefined when the plan ran to its end
  */
 export async function carryOutOrReadBack(
   context: StepContext,
-  order: PlannedSteps,
-  so: StepProgress,
+  plan: PlannedSteps,
+  progress: StepProgress,
   look: (() => Promise<FreshPlan>) | undefined,
 ): Promise<readonly Step[] | undefined> {
   try {
-    await carryOutSteps(context, order, so);
+    await carryOutSteps(context, plan, progress);
     return undefined;
   } catch (error) {
-    const open = order.steps.filter((step) => step.apart !== true && so.begun.has(step) && !so.done.has(step));
+    const open = plan.steps.filter(
+      (step) => step.apart !== true && progress.begun.has(step) && !progress.done.has(step),
+    );
     if (look === undefined || unknownOutcomes(error).length === 0 || open.length === 0) throw error;
     const left = await readStepsBack(open, error, look, context.say);
     for (const step of open) {
-      so.done.add(step);
-      context.session.record.readBack(order.resource, step);
-      order.note(step, "not known: its answer was lost");
+      progress.done.add(step);
+      context.session.record.readBack(plan.resource, step);
+      plan.note(step, "not known: its answer was lost");
     }
     return left;
   }
@@ -101,12 +101,12 @@ async function lookForUndone(
   look: () => Promise<FreshPlan>,
 ): Promise<{ wrong: string[]; due: readonly Step[] }> {
   try {
-    const seen = await look();
+    const fresh = await look();
     const wrong = open.flatMap((step) => {
-      const why = reasonUndone(step, seen);
+      const why = reasonUndone(step, fresh);
       return why === undefined ? [] : [`${stepLabel(step)}: ${why}`];
     });
-    return { wrong, due: seen.due };
+    return { wrong, due: fresh.due };
   } catch (error) {
     return { wrong: [messageOf(error)], due: [] };
   }

@@ -1,4 +1,4 @@
-/** An approved plan: `up` does exactly this one, or nothing. Its preview has to come to the same plan, and what it showed has to be so still when the first step is due. */
+/** With an approved plan, `up` does exactly that plan on exactly the files that it showed, or nothing. */
 import { readFileSync } from "node:fs";
 import type { World } from "../change/world.ts";
 import { type PlanDocument, planSchema } from "../pages/document.ts";
@@ -19,7 +19,7 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
       );
 }
 
-/** A refusal for each file that is no longer as the approved plan showed it, of those that it edits. */
+/** Refuses each file that the approved plan edits and that has changed since. */
 export function refusalsOfChangedFiles(world: World): Refusal[] {
   const path = process.env[planVariable];
   if (process.env[approvedVariable] === undefined || path === undefined) return [];
@@ -30,13 +30,13 @@ export function refusalsOfChangedFiles(world: World): Refusal[] {
 }
 
 export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: World): string[] {
-  const seen = new Map<string, ReadFile>([
+  const current = new Map<string, ReadFile>([
     ...[world.hosts, world.balancers, world.nodes].flatMap((hosts) =>
       Object.entries(hosts).flatMap(([host, facts]) =>
-        filesIn(facts).map((one) => [`${host}: ${one.path}`, one] as const),
+        filesIn(facts).map((file) => [`${host}: ${file.path}`, file] as const),
       ),
     ),
-    ...filesIn(world.inventory).map((one) => [`this machine: ${one.path}`, one] as const),
+    ...filesIn(world.inventory).map((file) => [`this machine: ${file.path}`, file] as const),
   ]);
   const edited = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),
@@ -44,7 +44,7 @@ export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: Worl
   return [
     ...new Set(
       edited.flatMap(({ where, before }) => {
-        const now = seen.get(where);
+        const now = current.get(where);
         return now === undefined || now.sha256 === before ? [] : [where];
       }),
     ),
@@ -59,9 +59,9 @@ interface ReadFile {
 /** Every file among the facts, wherever it stands in them. */
 function filesIn(facts: unknown): ReadFile[] {
   if (typeof facts !== "object" || facts === null || ArrayBuffer.isView(facts)) return [];
-  const own =
+  const files =
     "path" in facts && "sha256" in facts && typeof facts.path === "string" && typeof facts.sha256 === "string"
       ? [{ path: facts.path, sha256: facts.sha256 }]
       : [];
-  return [...own, ...Object.values(facts).flatMap(filesIn)];
+  return [...files, ...Object.values(facts).flatMap(filesIn)];
 }

@@ -1,4 +1,4 @@
-/** Pure: the change that a resource's inputs ask for, beside those of before. */
+/** Derives the change from a resource's new and old inputs. */
 import { removalPlansFor } from "../chain.ts";
 import { ownLogInOf, rememberedLogIns } from "../change/log-ins.ts";
 import type { Change } from "../change/world.ts";
@@ -39,20 +39,17 @@ export const rememberedHostNames = (value: unknown): Record<string, HostNames> =
     }),
   );
 
-/** Whose retirement was begun and not seen to be done. States of the first releases tell only who ever left. */
+/** Hosts whose retirement may be unfinished. States of the first releases only list all that ever left. */
 export const begunRetirements = (olds: Inputs): Record<string, string> => textMapIn(olds["begun"] ?? olds["retired"]);
 
-/** Hosts of an old list that the new one has not. */
+/** Hosts of the old list that the new list lacks. */
 export const undeclaredSince = (
   kind: Pick<ResourceKind, "list">,
   olds: Inputs,
   declared: HostAddresses,
 ): Record<string, string> => withoutHosts(addressesOfInput(olds[kind.list]), declared);
 
-/**
- * The change that these inputs ask for.
- * @param leaving who leaves by it
- */
+/** The change that these inputs ask for. */
 export function changeFromInputs(
   kind: Pick<ResourceKind, "list">,
   settings: Settings,
@@ -87,17 +84,17 @@ export function rememberedOfHosts({ retired = {}, called = {}, logIns = {} }: Ch
     called: { ...onlyForHosts(rememberedHostNames(olds["called"]), retired), ...called },
     logIns: { ...onlyForHosts(rememberedLogIns(olds["logIns"]), retired), ...logIns },
   };
-  return Object.fromEntries(Object.entries(kept).filter(([, one]) => Object.keys(one).length > 0));
+  return Object.fromEntries(Object.entries(kept).filter(([, hosts]) => Object.keys(hosts).length > 0));
 }
 
 /** JSON with sorted keys: maps are equal whatever their order. */
 export const sortedKeysJson = (value: unknown): string =>
-  JSON.stringify(value ?? null, (_key, one: unknown) =>
-    typeof one === "object" && one !== null && !Array.isArray(one)
-      ? Object.fromEntries(Object.entries(one).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-      : one,
+  JSON.stringify(value ?? null, (_key, inner: unknown) =>
+    typeof inner === "object" && inner !== null && !Array.isArray(inner)
+      ? Object.fromEntries(Object.entries(inner).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+      : inner,
   );
 
-/** As people read it: a load balancer's has its name. */
+/** A resource's name in messages: its type, followed by the name of its load balancer if it has one. */
 export const resourceLabel = ({ type }: Pick<ResourceKind, "type">, { loadBalancer }: Inputs): string =>
   typeof loadBalancer === "string" ? `${type} ${loadBalancer}` : type;

@@ -1,4 +1,4 @@
-/** The resources that a stack has, and what each is told, as the configuration declares them. */
+/** The resources of a stack and their inputs, as the configuration declares them. */
 import { resourceChain } from "../chain.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import type { Settings } from "../settings.ts";
@@ -13,13 +13,13 @@ export interface DeclaredResource {
   readonly inputs: Inputs;
 }
 
-/** Every resource is told the masters: whoever deletes one changes all of them. */
+/** Every resource gets the list of masters, so that deleting a master updates all of them. */
 export const declaredInputs = (kind: ResourceKind, settings: Settings, name: string): Inputs => ({
   [kind.list]: addressesOf(settings.masters),
   ...kind.inputs?.(settings, name),
 });
 
-/** In the chain's order. A load balancer that is set by a command of the administrator's own is none of them. */
+/** In the chain's order; load balancers of the kind `command` are not included. */
 export function declaredResources(settings: Settings): DeclaredResource[] {
   const haproxies = Object.entries(settings.loadBalancers).flatMap(([name, { kind }]) =>
     kind === "haproxy" ? [name] : [],
@@ -36,14 +36,11 @@ export function declaredResources(settings: Settings): DeclaredResource[] {
 /** Set on a lab, a run may do a part of the chain. */
 const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 
-/**
- * Every resource before this one was checked by this very run: `--target` and `--exclude` leave some out, and with them the judgement and the backups.
- * @throws Refusal that names them
- */
+/** @throws Refusal when `--target` or `--exclude` skipped earlier resources, and with them checks or backups */
 export function requireWholeRun(session: Session, label: string): void {
   if (!session.telling.voice.isHeard || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
   const labels = declaredResources(session.settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
-  const missing = labels.slice(0, labels.indexOf(label)).filter((one) => !session.learnt.checked.includes(one));
+  const missing = labels.slice(0, labels.indexOf(label)).filter((earlier) => !session.learnt.checked.includes(earlier));
   if (missing.length > 0)
     throw new Refusal(
       "run-partial",

@@ -1,7 +1,4 @@
-/**
- * How the program speaks to people: through the engine, told where it is. What a provider merely prints would stand twice, each line behind the name of the
- * stack. Without an engine everything is printed.
- */
+/** Messages for people go through the engine's log: it would show printed lines twice. Without it they are printed. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { type EngineLogger, connectEngineLog } from "../remote/library-internals.ts";
 import { engineAddress } from "../remote/machine/engine.ts";
@@ -20,19 +17,18 @@ export class EngineLog {
     this.command = engineCommand() ?? { diff: false, refreshes: false, terminal: false };
   }
 
-  /** Does an engine show what is said? */
   get isHeard(): boolean {
     return this.#engine !== undefined;
   }
 
-  /** Everything is told, line by line: to nobody in particular, or with `--diff`. */
+  /** Every detail is shown: without an engine, or with `--diff`. */
   get tellsAll(): boolean {
     return !this.isHeard || this.command.diff;
   }
 
   /**
-   * What a resource is doing now: shown beside its row, gone at the end; in a pipeline's log, and with `--diff`, it is a line. Not waited for: an engine that is
-   * stopped must not stop the work.
+   * Shows what a resource is doing: beside its row, or as a line in a pipeline's log and with `--diff`. It is not
+   * awaited, since a stopped engine must not stop the work.
    * @param label names the resource where there is no row
    */
   now(urn: string | undefined, label: string, text: string): void {
@@ -41,7 +37,7 @@ export class EngineLog {
     else if (urn !== undefined) void this.#log(urn, rowText(text.trim().split("\n")[0] ?? ""), true);
   }
 
-  /** Kept, beside the stack: what the engine shows last. */
+  /** Logs a text that stays; the engine shows it last, beside the stack. */
   async page(text: string): Promise<void> {
     if (text === "") return;
     if (!this.isHeard) printLines("", text);
@@ -65,18 +61,18 @@ const withLabel = (label: string, text: string): string =>
 /** A row has room for one line. */
 const rowText = (line: string): string => (line.length > 120 ? `${line.slice(0, 119)}…` : line);
 
-/** As somebody reads it who drives the resources himself: a test, a measurement. */
+/** For tests and benchmarks, which drive the resources without an engine. */
 function printLines(label: string, text: string): void {
   for (const line of withLabel(label, text).split("\n")) console.log(escapeControls(line));
 }
 
-/** The `pulumi` that started this process, as it was called: how much of a plan it is asked for, and who reads it. */
+/** How the `pulumi` that started this process was called. */
 export interface EngineCommand {
   /** `--diff`, or output that programs read: every file and command. */
   readonly diff: boolean;
   /** `pulumi refresh`: nothing is planned. */
   readonly refreshes: boolean;
-  /** Somebody looks on; else each line of progress stays in a log. */
+  /** The output goes to a terminal; otherwise each line of progress stays in a log. */
   readonly terminal: boolean;
 }
 

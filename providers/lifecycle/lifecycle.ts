@@ -1,6 +1,7 @@
 /**
- * The life of every resource of the chain, once: check plans and shows, diff compares, create and update observe → plan → apply → prove, read looks, delete forgets.
- * A failed update leaves `pending` steps in the state; `read` keeps them and adds what the hosts show undone; `diff` answers "changed" while there are any.
+ * The life that all resources share: check plans and shows, diff compares, create and update look → plan → apply →
+ * prove, read looks, delete forgets. A failed update leaves `pending` steps in the state; `read` keeps them and adds
+ * what the hosts show undone; `diff` answers "changed" while there are any.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
@@ -38,7 +39,7 @@ import type { RunPages } from "./telling.ts";
 import { hostsLeftBehind, pendingSteps, refusalOfUnshownEdit, stepsInHand } from "./unfinished-steps.ts";
 import { changeToCheck, plannedLeaving, rememberedLeaving } from "./who-leaves.ts";
 
-/** Seconds for which what was seen is what is so, when nothing was changed by us. What is then edited is compared with it byte by byte once more. */
+/** Seconds for which an update reuses facts. Each file is compared once more right before it is edited. */
 const secondsJustSeen = 15;
 
 /** Seconds that Preflight waits for what may pass by itself. */
@@ -62,12 +63,12 @@ export class Lifecycle {
     return resourceLabel(this.#kind, inputs);
   }
 
-  /** What it does now. */
+  /** Shows what the resource is doing. */
   #now(inputs: Inputs, text: string): void {
     this.#telling.voice.now(urnOf(inputs), this.#label(inputs), text);
   }
 
-  /** What happens within a step: for whoever looks on. */
+  /** Shows progress within a step, on a terminal or with `--diff`. */
   #within(inputs: Inputs, text: string): void {
     const { voice } = this.#telling;
     if (voice.tellsAll) this.#now(inputs, text);
@@ -93,9 +94,9 @@ export class Lifecycle {
     try {
       if (kind.list in olds) session.learn(kind.learns?.(olds, session.learnt) ?? {});
       const ask = async (): Promise<Change> => {
-        const { asked, departures } = await changeToCheck(kind, session, session.learnt.departures, olds, news);
+        const { asked: wanted, departures } = await changeToCheck(kind, session, session.learnt.departures, olds, news);
         session.learn({ departures });
-        return asked;
+        return wanted;
       };
       const { world, change, judgement } = await this.#judged(ask, olds, news);
       inputs = { ...news, ...rememberedLeaving(kind, session.learnt, change) };
@@ -104,7 +105,7 @@ export class Lifecycle {
       const refusals = [...judgement.refusals, ...changed];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.learn({ checked: [...session.learnt.checked, this.#label(news)] });
-      // once it has left, a host can say no more what the others call it
+      // a host that has left can no longer be asked for its other names
       Object.assign(inputs, rememberedOfHosts(change, olds), kind.carry?.(world, change, news, olds));
       session.learn(kind.learns?.(inputs, session.learnt) ?? {});
       const isDue = kind.always !== true || this.#isDue(olds, news);
@@ -112,7 +113,7 @@ export class Lifecycle {
       this.#telling.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#telling.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
-      // its part was done, and undone again by what came after: a drain that was blocked puts server lines back
+      // a later resource has undone this one's work: a blocked drain puts server lines back
       const again = kind.always !== true && !this.#isDue(olds, news) && Object.keys(change.leaves).length > 0;
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
@@ -136,15 +137,15 @@ export class Lifecycle {
     return this.#kind.plan(world, withoutSucceeded(change), inputs);
   }
 
-  /** Looks; a machine that has taken the place of one that leaves cannot be reached. */
-  async #look(asked: Change, asks?: readonly ExtraFacts[]): Promise<{ world: World; change: Change }> {
+  /** Looks at the hosts; another machine at a leaving host's address counts as unreachable. */
+  async #look(wanted: Change, asks?: readonly ExtraFacts[]): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.look(asked, undefined, asks);
+    const { world, change } = await session.look(wanted, undefined, asks);
     const { known, lines } = session.learnt;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }
 
-  /** Looks and judges; waits, bounded, for what may pass by itself, as an API does that a killed run was restarting. */
+  /** Looks and judges; waits a while for refusals that may pass, such as an API that a killed run was restarting. */
   async #judged(
     ask: () => Change | Promise<Change>,
     olds: Inputs,
@@ -157,14 +158,15 @@ export class Lifecycle {
       ...(before === undefined && kind.departures !== undefined ? (["undeclared"] as const) : []),
     ];
     const end = Date.now() + secondsToPass * 1000;
-    for (let told = false; ; told = true) {
-      const asked = await ask();
-      const { world, change } = await this.#look(asked, asks);
+    for (let announced = false; ; announced = true) {
+      const wanted = await ask();
+      const { world, change } = await this.#look(wanted, asks);
       const judgement = this.#judgement(world, change, before, olds);
       const refusals = [...judgement.refusals, ...judgement.passing];
       const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && Date.now() < end;
-      if (!waits) return { asked, world, change, judgement: { ...judgement, refusals } };
-      if (!told) this.#now(news, `waiting up to ${secondsToPass} s: ${refusalTexts(judgement.passing).join("; ")}`);
+      if (!waits) return { asked: wanted, world, change, judgement: { ...judgement, refusals } };
+      if (!announced)
+        this.#now(news, `waiting up to ${secondsToPass} s: ${refusalTexts(judgement.passing).join("; ")}`);
       await new Promise((resolve) => setTimeout(resolve, 2000));
       this.#session().forget();
     }
@@ -175,13 +177,13 @@ export class Lifecycle {
     const nothing: Judgement = { refusals: [], passing: [], notes: [] };
     if (kind.judge === undefined) return nothing;
     const { refusals, over } = this.#session().learnt.departures ?? noDepartures;
-    // whatever else would be told is of the wrong host
+    // any other refusal would be about the wrong host
     if (refusals.length > 0) return { ...nothing, refusals };
     const judged = kind.judge(world, change, before && withoutHosts(before, over), olds);
     return { ...judged, notes: [...judged.notes, ...Object.values(over).filter((why) => why !== "")] };
   }
 
-  /** Would an update follow? Of old inputs only: what `read` found pending is told there. */
+  /** Would an update follow from the inputs alone? `differs` adds the pending steps. */
   #isDue(olds: Inputs, news: Inputs): boolean {
     return !(this.#kind.list in olds) || this.#changed(olds, news);
   }
@@ -199,11 +201,11 @@ export class Lifecycle {
     return this.#changed(olds, news) || pending.length > 0 || textListIn(news["due"]).length > 0;
   }
 
-  /** observe → plan → apply → prove. What is already so is not done again. */
+  /** look → plan → apply → prove. What is already so is not done again. */
   async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    const asked = changeFromInputs(
+    const wanted = changeFromInputs(
       kind,
       session.settings,
       news,
@@ -211,13 +213,13 @@ export class Lifecycle {
       plannedLeaving(kind, session.learnt, news, olds),
     );
     const record = structuredClone((olds["record"] ?? {}) as Record<string, { at: string; steps: object[] }>);
-    const so: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
+    const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
       // the resource before has just looked; everything is asked again if that is long ago or anything was changed since
       session.forget(secondsJustSeen);
-      const { world, change, judgement } = await this.#judged(() => asked, olds, news);
+      const { world, change, judgement } = await this.#judged(() => wanted, olds, news);
       if (judgement.refusals.length > 0)
         throw Refusal.ofAll("change-refused", judgement.refusals, "refused, nothing was touched: ");
       steps = this.#plan(world, change, news);
@@ -231,38 +233,41 @@ export class Lifecycle {
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
       this.#telling.begun();
       const note = (step: Step, took: string) => {
-        addToRetirements(record, kind, Object.keys(asked.leaves), step, took);
+        addToRetirements(record, kind, Object.keys(wanted.leaves), step, took);
         this.#telling.done(this.#label(news), step);
       };
       const look = async () => {
         session.forget();
-        const now = await this.#look(asked, kind.asks);
+        const now = await this.#look(wanted, kind.asks);
         return { ...now, due: this.#plan(now.world, now.change, news) };
       };
       for (let left: readonly Step[] | undefined = steps; left !== undefined;) {
-        const order: PlannedSteps = { resource: kind.type, steps: left, refused, begin, note };
-        left = await carryOutOrReadBack(context, order, so, kind.always === true ? undefined : look);
-        steps = [...steps.filter((step) => so.done.has(step)), ...(left ?? steps.filter((step) => !so.done.has(step)))];
+        const plan: PlannedSteps = { resource: kind.type, steps: left, refused, begin, note };
+        left = await carryOutOrReadBack(context, plan, progress, kind.always === true ? undefined : look);
+        steps = [
+          ...steps.filter((step) => progress.done.has(step)),
+          ...(left ?? steps.filter((step) => !progress.done.has(step))),
+        ];
       }
-      const after = await this.#look(asked, kind.asks);
+      const after = await this.#look(wanted, kind.asks);
       const undone = kind.always === true ? [] : this.#plan(after.world, after.change, news);
       const failed = undone.filter((step) => step.apart !== true);
       if (failed.length > 0)
         throw new Error(
           `the steps were carried out and the hosts still show undone: ${failed.map(stepLabel).join("; ")}`,
         );
-      const isDue = Object.keys(asked.leaves).length > 0 && this.#isDue(olds, news);
+      const isDue = Object.keys(wanted.leaves).length > 0 && this.#isDue(olds, news);
       const unanswered = Object.entries(kind.unanswered?.(after.world) ?? {}).filter(
         ([host]) => isDue || host in textMapIn(olds["left"]),
       );
-      const left = hostsLeftBehind(unanswered, undone, so.left);
-      const notDone = steps.filter((step) => step.host in left && !so.done.has(step));
-      if (so.done.size > 0)
+      const left = hostsLeftBehind(unanswered, undone, progress.left);
+      const notDone = steps.filter((step) => step.host in left && !progress.done.has(step));
+      if (progress.done.size > 0)
         this.#within(
           news,
           this.#telling.voice.tellsAll
             ? `proved; ${commandsSent(steps, before, session.connections)}`
-            : `${countedNoun(so.done.size, "step")} done and proved`,
+            : `${countedNoun(progress.done.size, "step")} done and proved`,
         );
       for (const [host, why] of Object.entries(left)) {
         this.#now(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${why}`);
@@ -271,16 +276,16 @@ export class Lifecycle {
       }
       session.record.ended(kind.type);
       if (this.#isLast) {
-        for (const { step, record: one } of so.records) this.#telling.reported(step, one);
+        for (const { step, record: result } of progress.records) this.#telling.reported(step, result);
         const known = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
         await this.#telling.showEnd(after.world, after.change, known);
       }
       const at = new Date().toISOString();
-      for (const one of Object.values(record)) one.at ||= at;
+      for (const retirement of Object.values(record)) retirement.at ||= at;
       return {
         ...keptOutputs(kind, news, olds),
         ...(await this.#facts(after.world, after.change, news)),
-        ...kind.remember?.(so.records, olds),
+        ...kind.remember?.(progress.records, olds),
         ...(kind.unanswered === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
         record,
@@ -288,16 +293,17 @@ export class Lifecycle {
       };
     } catch (error) {
       session.record.ended(kind.type, error);
-      const left = steps.filter((step) => !so.done.has(step));
-      const now = so.begun.size === 0 || error instanceof Interrupted ? "" : await clusterAfterFailure(session, asked);
-      const said = `${messageOf(error)}${stepsInHand(left, so.begun)}${now}`;
-      throw failureForEngine(kind, said, { news, olds, left, records: so.records, record });
+      const left = steps.filter((step) => !progress.done.has(step));
+      const now =
+        progress.begun.size === 0 || error instanceof Interrupted ? "" : await clusterAfterFailure(session, wanted);
+      const message = `${messageOf(error)}${stepsInHand(left, progress.begun)}${now}`;
+      throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record });
     } finally {
       await session.connections.tellJournals();
     }
   }
 
-  /** Facts that are refused keep their last known value. So do those that a fault of ours spoils: it is told, and stops no retirement half-way. */
+  /** After an error the outputs keep their last values: a bug here is reported, and must not stop a retirement. */
   async #facts(world: World, change: Change, inputs: Inputs): Promise<Outputs> {
     try {
       return this.#kind.facts?.(world, change, inputs) ?? {};
@@ -319,15 +325,15 @@ export class Lifecycle {
       const kind = this.#kind;
       const session = this.#session();
       // who left is remembered, and nothing is planned for it
-      const asked = changeFromInputs(kind, session.settings, props, {}, {});
-      const asks = kind.judge === undefined ? (kind.asks ?? []).filter((one) => one !== "ansible") : [];
-      const { world, change } = await session.look(asked, undefined, asks);
+      const wanted = changeFromInputs(kind, session.settings, props, {}, {});
+      const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
+      const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const lost = kind.always === true ? ((await kind.lost?.(props)) ?? []) : [];
       const undone = [...lost, ...steps.map(stepLabel)];
       const notes = kind.notes?.(world, change, props) ?? [];
-      for (const one of [...lost, ...steps.map(driftOfStep), ...notes])
-        this.#telling.changed(this.#label(props), `drift: ${one}`);
+      for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
+        this.#telling.changed(this.#label(props), `drift: ${drift}`);
       for (const [host, why] of Object.entries(textMapIn(props["left"])))
         this.#telling.changed(this.#label(props), `left behind by an earlier run: ${host}: ${why}`);
       if (this.#isLast) await this.#telling.showDrift();
@@ -345,7 +351,7 @@ export class Lifecycle {
         unreachable,
       };
     } catch (error) {
-      // without a session there is nobody to tell it to
+      // the report itself fails if there is no session
       if (!(error instanceof Refusal)) await this.#tellFault(props, error).catch(() => undefined);
       return { ...props, unreachable: [messageOf(error)] };
     }

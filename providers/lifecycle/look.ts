@@ -1,4 +1,4 @@
-/** The looks of a run at all hosts: what was seen a moment ago counts, until something was changed. */
+/** Looks at all hosts for a run, and caches the facts until they are old or a step outdates them. */
 import { resolve } from "node:path";
 import { askAnsible } from "../ansible-inventory/look-ansible-check.ts";
 import { defaultInventory } from "../ansible-inventory/look-default.ts";
@@ -55,25 +55,25 @@ const extras: Readonly<
   nodes: () => Promise.resolve({}),
 };
 
-/** Seconds that what was seen is still taken for true, as long as this process changed nothing. */
+/** Seconds for which facts are reused, as long as this process changes nothing. */
 const freshness = 60;
 
-/** Seconds that one host's answer serves several looks: resources that know different masters of before ask the same of it, often at the same moment. */
+/** Seconds for which one host's answer is reused: resources with different old lists ask it the same. */
 const hostFreshness = 30;
 
-/** Seconds that it is of a node, where nobody asks for `nodes`: there may be hundreds, and only a step on a node changes what is asked of it. */
+/** Seconds for which a node's facts are reused: there may be hundreds, and only a step there changes them. */
 const nodeFreshness = 600;
 
-/** Seconds that a host which is acknowledged as gone, and was, is not asked again: each try may take 10, and nothing is done on it. */
+/** Seconds for which a silent host that is acknowledged as gone is not tried again: a try may take 10. */
 const goneFreshness = 300;
 
 /** Nodes that are looked at at the same time. */
 const nodesAtOnce = 20;
 
-/** Of what was seen, what a step may change: nothing, what its own host shows, or everything. */
+/** The facts that a step may outdate. */
 export type ChangedFacts = "nothing" | "host" | "everything";
 
-/** What was put together from the answers of several hosts. */
+/** Stands in place of a host's name for facts that come from several hosts. */
 const severalHosts = "";
 
 export class CachedLooks {
@@ -91,15 +91,12 @@ export class CachedLooks {
     this.#session = session;
   }
 
-  /**
-   * Forgets what was seen: something is about to change, or has.
-   * @param than seconds; what was asked for since then stays
-   */
-  forget(than = 0): void {
-    for (const [key, { at }] of this.#seen) if (Date.now() - at >= than * 1000) this.#seen.delete(key);
+  /** Forgets the facts that are older than so many seconds. */
+  forget(olderThan = 0): void {
+    for (const [key, { at }] of this.#seen) if (Date.now() - at >= olderThan * 1000) this.#seen.delete(key);
   }
 
-  /** A step on this host begins, or is over: what was seen before it is no longer so, as far as such a step may change it. */
+  /** Forgets the facts that a step on this host outdates; called at its start and at its end. */
   stepped(host: string, changes: ChangedFacts): void {
     if (changes === "nothing") return;
     this.#nodesSeen.delete(host);
@@ -108,10 +105,9 @@ export class CachedLooks {
   }
 
   /**
-   * Looks at every host the change is about. Never throws for a host: one that cannot be asked is `unreachable`.
-   * @param begun leaving hosts that may be gone for good: visited only while something of them is left, so that a machine that was
-   *   switched off costs nobody a time-out; otherwise they are taken out of the change
-   * @param asks what is wanted besides
+   * Looks at every host of the change. Never throws for a host: one that cannot be asked is `unreachable`.
+   * @param begun hosts whose retirement began earlier. They are visited only while the cluster names them, so that a
+   * machine which is off costs no time-out; otherwise they are taken out of the change
    */
   async at(
     change: Change,
@@ -138,49 +134,49 @@ export class CachedLooks {
     const more = await Promise.all(
       asks.map((extra) => this.#fresh(`${extra} ${key}`, () => extras[extra](this.#session, base, known))),
     );
-    const seen = Object.assign({ ...base }, ...more) as World;
-    const leaves = Object.fromEntries(Object.entries(change.leaves).filter(([name]) => name in seen.hosts));
-    return { world: seen, change: { ...known, leaves } };
+    const world = Object.assign({ ...base }, ...more) as World;
+    const leaves = Object.fromEntries(Object.entries(change.leaves).filter(([name]) => name in world.hosts));
+    return { world, change: { ...known, leaves } };
   }
 
-  /** What was seen a moment ago counts, until somebody forgets it. */
+  /** The cached answer if it is recent enough, else a new one. */
   #fresh<T extends object>(key: string, ask: () => Promise<T>, within = freshness, of = severalHosts): Promise<T> {
     const known = this.#seen.get(key);
     if (known !== undefined && Date.now() - known.at < within * 1000) return known.seen as Promise<T>;
-    const seen = ask();
-    const asked = { at: Date.now(), seen, of };
-    this.#seen.set(key, asked);
-    // what took long to ask is as new as its last answer
-    void seen.then(
-      () => (asked.at = Date.now()),
+    const answer = ask();
+    const entry = { at: Date.now(), seen: answer, of };
+    this.#seen.set(key, entry);
+    // an answer's age counts from its arrival
+    void answer.then(
+      () => (entry.at = Date.now()),
       () => undefined,
     );
-    return seen;
+    return answer;
   }
 
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
     const now = Object.fromEntries(typedEntries(addressesOf(change.leaves)).filter(([name]) => !begun.has(name)));
-    const [hosts, balancers, inventory, seen, local] = await Promise.all([
+    const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
       this.hosts({ ...withRole(change.stays, "master", "etcd"), ...now }),
       this.#balancers(change),
       this.#inventory(change),
       this.#cluster(change),
       this.#local(),
     ]);
-    const known = withSeenNames({ hosts, cluster: seen }, change);
+    const known = withSeenNames({ hosts, cluster: firstCluster }, change);
     const isNew = Object.keys(now).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
     // its pods are listed by the name of its Node
-    const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : seen, known);
+    const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : firstCluster, known);
     return { hosts, balancers, inventory, cluster, local };
   }
 
-  /** With those whose retirement was begun earlier and of whom something is left. */
+  /** Adds the hosts whose retirement began earlier and that the cluster still names. */
   async #withLeft(change: Change, { hosts }: World, left: ClusterHosts): Promise<Pick<World, "hosts" | "archives">> {
     const all = Object.keys(left).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(left))) };
     return { hosts: all, archives: await this.#archives(change, all) };
   }
 
-  /** Of those that leave and cannot be asked: what was saved of their certificate authorities. */
+  /** The archived certificate authorities of leaving hosts that cannot be asked. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
     const gone = Object.keys(change.leaves).filter((name) => name in hosts && !isReachable(hosts[name]));
     return Object.fromEntries(
@@ -191,8 +187,8 @@ export class CachedLooks {
   }
 
   #probe<T>(name: string, address: string, script: string, read: (stdout: string) => T): Promise<T | Unreachable> {
-    const asked = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
-    return askHost(this.#session.host(name, address), script, asked, read);
+    const options = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
+    return askHost(this.#session.host(name, address), script, options, read);
   }
 
   async #all<H, T>(
@@ -213,13 +209,13 @@ export class CachedLooks {
 
   async #master(name: string, address: string): Promise<MasterFacts | Unreachable> {
     const { directory } = this.#session.settings.backup;
-    const asked = Date.now();
+    const askedAt = Date.now();
     const dead = this.#gone.get(name);
-    if (dead !== undefined && asked - dead.at < goneFreshness * 1000) return dead.facts;
+    if (dead !== undefined && askedAt - dead.at < goneFreshness * 1000) return dead.facts;
     const facts = await this.#probe(name, address, masterProbe({ address, backupDirectory: directory }), masterFacts);
     if (!isReachable(facts) && this.#session.settings.acknowledge.includes(`host-gone:${name}`))
       this.#gone.set(name, { at: Date.now(), facts });
-    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, asked, Date.now()) : undefined;
+    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, askedAt, Date.now()) : undefined;
     return isReachable(facts) && ahead ? { ...facts, identity: { ...facts.identity, ahead } } : facts;
   }
 
@@ -237,14 +233,14 @@ export class CachedLooks {
     );
   }
 
-  /** One look after the other: the next finds what the one before has seen. */
+  /** Looks at nodes are queued, so that each reuses the facts of the one before. */
   #nodes(within: number): Promise<World["nodes"]> {
     const looked = this.#lookAtNodes.then(() => this.#askNodes(within));
     this.#lookAtNodes = looked;
     return looked;
   }
 
-  /** @param within seconds; what was seen since then is not asked again */
+  /** @param within seconds for which a node's facts are reused */
   async #askNodes(within: number): Promise<World["nodes"]> {
     const since = Date.now() - within * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
@@ -270,21 +266,21 @@ export class CachedLooks {
 
   async #askInventory(change: Change): Promise<InventoryFacts | Unreachable> {
     const { path, host, address } = this.#session.settings.inventory;
-    const found = path === undefined ? orUnreachable(defaultInventory) : { path };
-    if ("unreachable" in found) return found;
-    const there = host === undefined ? resolve(expandHome(found.path)) : found.path;
+    const location = path === undefined ? orUnreachable(defaultInventory) : { path };
+    if ("unreachable" in location) return location;
+    const there = host === undefined ? resolve(expandHome(location.path)) : location.path;
     const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
-    const asked = { what: "reading the inventory", deadline: 60, limit: 8 * largestFile };
+    const options = { what: "reading the inventory", deadline: 60, limit: 8 * largestFile };
     const words = Object.keys(change.leaves).map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
-    const facts = await askHost(machine, inventoryProbe(there, words.join("|")), asked, (stdout) =>
+    const facts = await askHost(machine, inventoryProbe(there, words.join("|")), options, (stdout) =>
       inventoryFacts(stdout, there, this.#texts),
     );
     if ("unreachable" in facts) return facts;
     this.#texts = facts.texts;
-    const seen = missingMasters(facts, change).length > 0 ? await readKeptCopies(machine, facts) : facts;
-    return { ...seen, ...("through" in found && { through: found.through }) };
+    const complete = missingMasters(facts, change).length > 0 ? await readKeptCopies(machine, facts) : facts;
+    return { ...complete, ...("through" in location && { through: location.through }) };
   }
 
   #cluster(change: Change): Promise<ClusterFacts | Unreachable> {

@@ -1,28 +1,28 @@
-/** Pure: what is kept and told of what a resource has done, or failed to do. */
+/** What the state keeps of a resource's update, whether it succeeded or failed. */
 import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { Inputs, ResourceKind, Outputs } from "./resource-definition.ts";
 
-/** Hosts whose commands are told one by one. */
+/** Up to so many hosts, commands are counted for each. */
 const mostNamed = 20;
 
-/** Inputs that `check` adds of its plan, and of whoever leaves or has left. `unfinished` stands in states of the first releases. */
+/** Inputs that `check` adds about its plan and the leaving hosts. Only the first releases wrote `unfinished`. */
 export const leavingKeys = ["called", "logIns", "retired", "leaving", "begun", "due", "unfinished", "files"] as const;
 
-/** Outputs of the resource's own life, made anew each time. */
+/** Outputs that every update writes anew. */
 const renewedKeys = new Set<string>([...leavingKeys, "notes", "pending", "unreachable", "record", "__provider"]);
 
 /** For each host that left: when, and the steps that were done. */
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
-/** Inputs and last known facts, so that nothing is wiped; but what is declared no more is gone. */
+/** The new inputs and the last known facts; inputs that are no longer declared are dropped. */
 export const keptOutputs = ({ also = [] }: Pick<ResourceKind, "also">, news: Inputs, olds: Outputs): Outputs => ({
   ...Object.fromEntries(Object.entries(olds).filter(([key]) => !renewedKeys.has(key) && !also.includes(key))),
   ...news,
 });
 
-/** Commands that the hosts of these steps were sent since. */
+/** How many commands the hosts of these steps were sent since `before`. */
 export function commandsSent(
   steps: readonly Step[],
   before: ReadonlyMap<string, number>,
@@ -64,13 +64,13 @@ interface StoppedRun {
   readonly record: object;
 }
 
-/** The error that the engine is given: it keeps the old list and the undone steps in the state, so that the next run's diff sees both. */
+/** The error for the engine. It keeps the old list and the undone steps in the state for the next run's diff. */
 export function failureForEngine(
   kind: ResourceKind,
-  said: string,
+  text: string,
   { news, olds, left, records, record }: StoppedRun,
 ): Error {
-  const message = escapeControls(said, true);
+  const message = escapeControls(text, true);
   // a failed create leaves no resource behind: nothing is remembered, and the next run creates it again
   if (!(kind.list in olds)) return new Error(message);
   const properties = {

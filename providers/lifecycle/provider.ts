@@ -1,19 +1,19 @@
-/** A resource of the chain as the engine knows it: a provider, whose properties are hidden where they are no news to a person. */
+/**
+ * A resource as the engine's provider. Bookkeeping is stored under names that begin with `__`, which the engine leaves
+ * out of its diffs; the rest of the program, and states of the first releases, have the plain names.
+ */
 import type * as pulumi from "@pulumi/pulumi";
 import { Lifecycle } from "./lifecycle.ts";
 import { leavingKeys } from "./outcome.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
 
-// What a resource remembers for itself is no news to a person: the engine leaves out of its diffs whatever begins with `__`. The program itself knows no such names.
-// States of the first releases have them all in plain.
-
 /** Pulumi's own. */
 const engineProperties = ["__provider", "__defaults"];
 
 export type Properties = Record<string, unknown>;
 
-/** Names as the program knows them. */
+/** Takes the `__` off the names. */
 export function unhideProperties(properties: Properties): Properties {
   const entries = Object.entries(properties);
   const isHidden = (key: string): boolean => key.startsWith("__") && !engineProperties.includes(key);
@@ -23,12 +23,12 @@ export function unhideProperties(properties: Properties): Properties {
   ]);
 }
 
-/** Text of hosts among outputs must not look like a colour tag: the engine ends at one that it does not know. */
+/** A host's text must not look like a colour tag in the outputs: the engine crashes on an unknown tag. */
 export function withoutTags<T>(value: T): T {
   if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
   if (Array.isArray(value)) return value.map(withoutTags) as T;
   return typeof value === "object" && value !== null
-    ? (Object.fromEntries(Object.entries(value).map(([key, one]) => [withoutTags(key), withoutTags(one)])) as T)
+    ? (Object.fromEntries(Object.entries(value).map(([key, inner]) => [withoutTags(key), withoutTags(inner)])) as T)
     : value;
 }
 
@@ -55,7 +55,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
     });
-  // what an earlier release left in plain would be shown as deleted: it is hidden where nothing else changes, or by an update
+  // hiding a property that an earlier release stored in plain would show it as deleted in the diff
   const asBefore = (properties: Outputs, before: Outputs): Outputs =>
     hideProperties(
       properties,
@@ -91,7 +91,7 @@ interface Checked {
   readonly failures?: pulumi.dynamic.CheckFailure[];
 }
 
-/** The engine shows the list of masters once, with the chain's first; the rest is for the program alone. */
+/** The list of masters is shown once, by Preflight; the other resources hide their inputs. */
 const hiddenKeys = (kind: ResourceKind): readonly string[] => [
   ...rememberedKeys,
   ...(kind.judge === undefined ? [kind.list, ...(kind.also ?? [])] : []),

@@ -1,4 +1,4 @@
-/** What all resources of a run share: the configuration, the connections, what was seen of the hosts, and the lock. */
+/** What all resources of a run share: the configuration, the connections, the facts, and the lock. */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { type Encryption, readEncryption } from "../archive/remote/encrypt.ts";
@@ -59,7 +59,6 @@ export class Session {
     this.connections = new Connections(settings.ssh, say);
   }
 
-  /** By this process so far. */
   get learnt(): LearntFacts {
     return this.#learnt;
   }
@@ -77,35 +76,35 @@ export class Session {
     return this.connections.host({ name, address, logIn: ownLogInOf(this.settings, name) ?? this.#logIns[name] });
   }
 
-  /** @see Looks.forget */
-  forget(than = 0): void {
-    this.#looks.forget(than);
+  /** @see CachedLooks.forget */
+  forget(olderThan = 0): void {
+    this.#looks.forget(olderThan);
   }
 
-  /** @see Looks.at */
+  /** @see CachedLooks.at */
   async look(
     change: Change,
     begun?: ReadonlySet<string>,
     asks?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, change.logIns);
-    const seen = await this.#looks.at(change, begun, asks);
-    this.learn({ before: withFirstSeen(this.#learnt.before, seen.world.cluster) });
-    return seen;
+    const result = await this.#looks.at(change, begun, asks);
+    this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
+    return result;
   }
 
-  /** @see Looks.hosts */
+  /** @see CachedLooks.hosts */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
     return this.#looks.hosts(hosts);
   }
 
-  /** To whom the off-host copies are encrypted; undefined when they are not. @throws Refusal for a key file that is none */
+  /** The key for the off-host copies, if they are encrypted. @throws Refusal for an invalid key file */
   encryption(): Promise<Encryption | undefined> {
     const { encrypt } = this.settings.backup;
     return (this.#encryption ??= encrypt === undefined ? Promise.resolve(undefined) : readEncryption(encrypt));
   }
 
-  /** Must come before every change on a host: pulumi is alive, nobody else works on this cluster, and the run is in the record. */
+  /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
   async permit({ stays, leaves }: Pick<Change, "stays" | "leaves">): Promise<void> {
     await requireEngine();
     const masters = withRole(stays, "master");
@@ -115,7 +114,7 @@ export class Session {
       this.run,
     ).then((lock) => {
       this.connections.guardBy((decided) => lock.guard(decided));
-      // somebody else may have had it until now
+      // another run may have changed the hosts before we had the lock
       this.forget();
       return lock;
     });
@@ -127,10 +126,7 @@ export class Session {
     await this.record.begin({ leaves: Object.keys(leaves), stays: Object.keys(masters) });
   }
 
-  /**
-   * Runs a step of the plan on a host; an orphan ends when no step is under way.
-   * @param changes what was seen of that does not count any more from its beginning on
-   */
+  /** Runs a step on a host, and forgets the facts that it outdates. An orphaned provider never ends within it. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
     this.#steps += 1;
     this.#looks.stepped(host, changes);

@@ -1,4 +1,4 @@
-/** What all resources of a run have to say together: the page of its plan, what changed since the last run, and the page of its end. */
+/** Collects what the resources of a run report, and shows it as pages: the plan, the drift, and the end. */
 import { writeFileSync } from "node:fs";
 import type { Judgement } from "../change/judgement.ts";
 import { stepLabel } from "../change/show.ts";
@@ -53,10 +53,10 @@ export class RunPages {
       this.detail(label, `note: ${note}`);
       if (!routine.includes(note)) this.#notes.add(note);
     }
-    for (const one of left) this.#left.add(one);
+    for (const item of left) this.#left.add(item);
   }
 
-  /** What an administrator should know before he agrees. */
+  /** Adds something that an administrator should know before agreeing. */
   note(text: string): void {
     this.#notes.add(text);
   }
@@ -71,16 +71,16 @@ export class RunPages {
     this.#parts.push({ type, label, steps, due, open: [], ...(brief === undefined ? {} : { brief }) });
   }
 
-  /** The hosts, or the copies here, show more undone than the configuration tells. */
+  /** Marks a resource as due although its inputs are the same: it has pending steps. */
   isDue(label: string, open: readonly string[]): void {
     for (const part of this.#parts) {
       if (part.label !== label || part.open.length > 0) continue;
       Object.assign(part, { due: true, open });
-      if (this.voice.isHeard) this.detail(label, open.map((one) => `to be done besides: ${one}`).join("\n"));
+      if (this.voice.isHeard) this.detail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
     }
   }
 
-  /** Told with `--diff`: in front of the plan's page, or, where there is no preview, as it comes. Without an engine at once. */
+  /** A detail for `--diff`: a preview shows it in front of the plan, any other run at once. */
   detail(label: string, text: string): void {
     if (!this.voice.isHeard || (this.voice.command.diff && !this.previews)) this.voice.now(undefined, label, text);
     else if (this.voice.command.diff) this.#details.push(...text.split("\n").map((line) => `[${label}] ${line}`));
@@ -92,12 +92,12 @@ export class RunPages {
     else this.#drift.push(`[${label}] ${text}`);
   }
 
-  /** Of `pulumi refresh`, after its last resource. */
+  /** Called after the last resource of `pulumi refresh`. */
   async showDrift(): Promise<void> {
     if (this.voice.isHeard && this.voice.command.refreshes) await this.voice.page(this.#drift.splice(0).join("\n"));
   }
 
-  /** Of a preview, after its last resource. @returns why this plan may not be done, in its place */
+  /** Called after the last resource of a preview. @returns a refusal if the plan is not the approved one */
   async showPlan(world: World, change: Change, before: HostAddresses | undefined): Promise<Refusal | undefined> {
     if (!this.voice.isHeard) return undefined;
     const parts = this.#parts.filter(({ due }) => due);
@@ -110,8 +110,9 @@ export class RunPages {
       left: [...this.#left],
       secondsOf: await usualSeconds(this.#archive),
     };
-    const asked = process.env[planVariable];
-    if (asked !== undefined) writeFileSync(asked, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
+    const planFile = process.env[planVariable];
+    if (planFile !== undefined)
+      writeFileSync(planFile, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
     const name = planHash(outlineOf(plan));
     const refusal = refusalUnlessApproved(name);
     if (refusal !== undefined) return refusal;
@@ -151,7 +152,7 @@ export class RunPages {
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterProof).troubles);
   }
 
-  /** Of an update, after its last resource; nothing where nothing was done. */
+  /** Called after the last resource of an update; shows nothing if no step was done. */
   async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
     if (!this.voice.isHeard || this.#done.length === 0) return;
     const page = endPage({

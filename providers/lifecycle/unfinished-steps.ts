@@ -1,4 +1,4 @@
-/** What of a plan is left, and why, in the words that the outputs and errors have for it. */
+/** Words for outputs and errors: which steps of a plan are not done, and why. */
 import { editsOfStep, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -17,7 +17,7 @@ export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, numb
   return at.length === 0 ? "" : `\nin this step: ${at.join("; ")}`;
 }
 
-/** Hosts that were left behind, with one line of why: what could not be asked, what shows something undone, what failed. */
+/** The hosts that were left behind, each with one line that says why. */
 export function hostsLeftBehind(
   unanswered: readonly (readonly [string, string])[],
   undone: readonly Step[],
@@ -30,14 +30,14 @@ export function hostsLeftBehind(
 
 const firstLineOfReason = (text: string): string => escapeControls(text.replace(/(; last lines:)?\n[^]*/, ""));
 
-/** What the next run has to do on them; where that is not known, to ask. */
+/** What the next run has to do on hosts that were left behind. */
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {
   const known = steps.filter(({ host }) => host in left);
-  const unknown = Object.keys(left).filter((one) => !known.some(({ host }) => host === one));
+  const unknown = Object.keys(left).filter((name) => !known.some(({ host }) => host === name));
   return [...new Set(known.map(stepLabel)), ...unknown.map((host) => `${host}: ask what is left to do`)];
 }
 
-/** Every edit was shown by check, and the file is still the one that was shown; else why it is not made. */
+/** Refuses an edit that `check` did not show, or whose file has changed since. */
 export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
   const files = textMapIn(inputs["files"]);
   for (const edit of editsOfStep(step)) {

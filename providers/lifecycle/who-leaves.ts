@@ -1,4 +1,4 @@
-/** Who leaves by a run: the chain's first judges it on what the hosts show, and all others go by it. */
+/** Which hosts leave in a run: Preflight decides it from the facts, and all other resources follow. */
 import { removalPlansFor } from "../chain.ts";
 import type { LearntFacts } from "../change/learnt.ts";
 import type { Change } from "../change/world.ts";
@@ -17,7 +17,7 @@ import {
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
 
-/** The change that a check asks for, and who leaves by it: the chain's first judges that, the others are told. */
+/** The change that a resource's check plans for. */
 export async function changeToCheck(
   kind: ResourceKind,
   session: Pick<Session, "settings" | "look">,
@@ -36,14 +36,14 @@ export async function changeToCheck(
   const all = changeFromInputs(kind, settings, news, olds, { ...begun, ...missing });
   const asks = kind.list in olds ? [] : (["undeclared"] as const);
   const { world, change } = await session.look(all, new Set(Object.keys(begun)), asks);
-  const found = kind.departures(world, change, olds);
+  const judged = kind.departures(world, change, olds);
   return {
-    asked: changeFromInputs(kind, settings, news, olds, found.leaves),
-    departures: { ...found, open: found.isOpen ? withoutHosts(begun, found.over) : {} },
+    asked: changeFromInputs(kind, settings, news, olds, judged.leaves),
+    departures: { ...judged, open: judged.isOpen ? withoutHosts(begun, judged.over) : {} },
   };
 }
 
-/** @param missing hosts of its own old list that are not declared any more: its part of their retirement is not done */
+/** @param missing hosts that only the resource's old list has: its part of their retirement is not done */
 function leavingForKind(
   kind: ResourceKind,
   departures: Departures | undefined,
@@ -53,7 +53,7 @@ function leavingForKind(
   if (departures === undefined) return missing;
   const { leaves, named, over } = departures;
   const foothold = removalPlansFor(settings).find(({ type }) => type === kind.type)?.foothold;
-  // of one that the cluster knows no more, only text is taken out: its backup and its report were done
+  // a host that the cluster no longer knows is only taken out of files: its backup and report were done
   const isMeant = (name: string): boolean =>
     foothold === undefined
       ? kind.always !== true || name in missing || !(name in named)
@@ -62,7 +62,7 @@ function leavingForKind(
   return Object.fromEntries(all.filter(([name]) => isMeant(name)));
 }
 
-/** Who leaves by an update: those of whom the plan was shown. What is done each time changes no file, and is made up for where it failed. */
+/** The hosts that leave in an update: those of the shown plan. A backup or report that failed is made up for. */
 export function plannedLeaving(
   kind: ResourceKind,
   { departures = noDepartures }: LearntFacts,

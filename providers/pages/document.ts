@@ -1,4 +1,4 @@
-/** A plan as a document: everything that its page leaves out as well, for programs, for a change board, and for whoever approves it. Its hash names it. */
+/** A plan as a document with every detail, for programs and for whoever approves it. Its hash is its name. */
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
@@ -104,10 +104,10 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
-/** `7f3a-91c2-0b5d`: of what is done to whom, in which order; not of what goes on by itself meanwhile. */
+/** `7f3a-91c2-0b5d`: covers the steps and their order, but nothing that changes by itself in a running cluster. */
 export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
-  const of = sha256(JSON.stringify([title, accepted, parts.map(essenceOf)]));
-  return [0, 4, 8].map((at) => of.slice(at, at + 4)).join("-");
+  const hash = sha256(JSON.stringify([title, accepted, parts.map(essenceOf)]));
+  return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
 };
 
 function essenceOf({ steps, open }: OutlinePart): object {
@@ -137,7 +137,7 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
   return {
     balancers: Object.keys(change.settings.loadBalancers),
     masters: Object.entries(masters).map(([name, address]) => {
-      const member = members.find((one) => one.name === name);
+      const member = members.find((candidate) => candidate.name === name);
       const etcd = member === undefined ? "none" : member.leader ? "leader" : "member";
       return { name, address, leaves: leaving.includes(name), etcd };
     }),

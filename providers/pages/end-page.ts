@@ -10,7 +10,7 @@ export interface RunEnd {
   readonly seconds: number;
   /** How masters, etcd and load balancers stand now. */
   readonly standing: string;
-  /** What of the cluster does not go on as before. */
+  /** What works worse in the cluster than before the run. */
   readonly troubles: readonly string[];
   /** Folder of the copies, where this run has taken some. */
   readonly backups: string | undefined;
@@ -21,7 +21,7 @@ export interface RunEnd {
   readonly never: readonly string[];
 }
 
-/** Items of a kind that are shown whole; of the others there is the number, and where they stand. */
+/** So many items of a kind are shown; the others are only counted. */
 const mostShown = 2;
 
 export function endPage(end: RunEnd): string {
@@ -32,7 +32,7 @@ export function endPage(end: RunEnd): string {
       : adopted.length > 0
         ? `${countedNoun(adopted.length, "master")} adopted`
         : "mended what had changed";
-  const named = reports.flatMap((one) => one.stillNamed);
+  const named = reports.flatMap((report) => report.stillNamed);
   const behind = Object.entries(leftBehind).map(([host, why]) => `${host}: ${why}`);
   return [
     `${who}: ${countedNoun(steps, "step")} in ${exactDuration(seconds)}`,
@@ -49,7 +49,7 @@ const reportCommand = "pulumi stack output report";
 
 /** What on retired hosts still opens the cluster. */
 function credentialsIn(reports: readonly RetirementRecord[]): string[] {
-  const count = reports.reduce((sum, one) => sum + one.credentials.length, 0);
+  const count = reports.reduce((sum, report) => sum + report.credentials.length, 0);
   if (count === 0) return [];
   return reports.every(({ destroyed }) => destroyed === true)
     ? [

@@ -3,10 +3,10 @@
 /** Columns that a page has: the engine indents it by four. */
 export const pageColumns = 75;
 
-/** What stays in one piece, so that it can be copied: a word, as names and paths are, or a command in backticks, with what touches it. */
+/** Words, and commands in backticks: these are never broken, so that they can be copied. */
 const unbrokenPieces = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ?? [];
 
-/** Broken between pieces; one that is longer than a line has a line of its own. */
+/** Wraps between pieces; a piece that is longer than a line gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const piece of unbrokenPieces(text)) {
@@ -53,10 +53,11 @@ export const exactDuration = (seconds: number): string =>
   seconds < 60 ? `${Math.round(seconds)} s` : `${Math.floor(seconds / 60)} min ${Math.round(seconds % 60)} s`;
 
 /** Names without their common domain: `master-0, master-1`. */
-export function shortNames(names: readonly string[], of: readonly string[] = names): string[] {
+export function shortNames(names: readonly string[], among: readonly string[] = names): string[] {
   const first = (name: string): string => (/^[\d.]+$|:/.test(name) ? name : (name.split(".")[0] ?? name));
-  const isUnique = new Set(of.map(first)).size === new Set(of).size;
+  const isUnique = new Set(among.map(first)).size === new Set(among).size;
   return names.map((name) => (isUnique ? first(name) : name));
 }
 
-export const countedNoun = (n: number, one: string, more = `${one}s`): string => `${n} ${n === 1 ? one : more}`;
+export const countedNoun = (n: number, singular: string, plural = `${singular}s`): string =>
+  `${n} ${n === 1 ? singular : plural}`;

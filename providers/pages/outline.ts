@@ -1,4 +1,4 @@
-/** A plan in outline: what a person has to know of it before he agrees, whatever form it is shown in. */
+/** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import { scheduleOf } from "../change/schedule.ts";
 import type { Step } from "../change/step.ts";
@@ -21,7 +21,7 @@ export interface PlannedPart {
   readonly steps: readonly Step[];
   /** What is due besides, in words: a host that was left behind, and that nobody could ask since. */
   readonly open?: readonly string[];
-  /** Of all steps of the type. Without one, the first step's title is shown. */
+  /** Sums up all steps of the type; without it, the first step's title is shown. */
   readonly brief?: (steps: readonly Step[], world: World, change: Change) => PartBrief;
 }
 
@@ -31,9 +31,9 @@ export interface Plan {
   /** The masters of the last `up`; undefined when the cluster is adopted. */
   readonly before: HostAddresses | undefined;
   readonly parts: readonly PlannedPart[];
-  /** What an administrator should know before he agrees. */
+  /** What an administrator should know before agreeing. */
   readonly notes: readonly string[];
-  /** What no step does. */
+  /** Work that is left to the administrator. */
   readonly left: readonly string[];
   /** How long a step may take. */
   readonly secondsOf: (step: Step) => number;
@@ -74,11 +74,11 @@ export function outlineOf(plan: Plan): Outline {
   };
 }
 
-/** Who leaves by this change: not those that have left. */
+/** The hosts that leave by this change, without those that left earlier. */
 export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] =>
   Object.keys(change.leaves).filter((name) => before === undefined || name in before);
 
-/** What must not be done with hosts that are gone, whoever finds them: on their disks they are masters still. */
+/** A warning for each host that is gone: on its disk it is still a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
   Object.keys(change.leaves)
     .filter((name) => isAcceptedGone(name, world, change))
@@ -87,7 +87,7 @@ export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): s
         `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
     );
 
-/** What this plan makes up for of earlier retirements: a sentence for each host that left by one. */
+/** One sentence for each earlier retirement whose leftovers this plan removes. */
 export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
   const now = leavingNow(change, before);
@@ -138,7 +138,7 @@ function standingAfter(world: World, change: Change, leaving: readonly string[])
   const masters = `masters ${stay + leaving.length} → ${stay}`;
   if (etcd === undefined) return masters;
   const after = etcd.filter(({ name }) => !(name in change.leaves));
-  // of those that are healthy: one that is dead has failed already
+  // only healthy members count: a dead one has failed already
   const [was, is] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
   const compared = was === is ? "as before" : `${mayFail(was)} before`;
   return `${masters} · etcd ${healthyOf(etcd)} healthy → ${after.length}: ${mayFail(is)} may fail, ${compared}`;

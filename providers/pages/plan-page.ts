@@ -6,11 +6,8 @@ const numberWidth = 4;
 const whatWidth = 14;
 const timeWidth = 8;
 
-/**
- * At most 40 lines of 80 columns.
- * @param more how everything can be seen, where it is not told already
- */
-export function planPage(plan: Plan, more?: string): string {
+/** At most 40 lines of 80 columns. @param footer the page's last line */
+export function planPage(plan: Plan, footer?: string): string {
   const { title, standing, parts, seconds, restoreFrom, accepted } = outlineOf(plan);
   const { notes, left } = plan;
   if (parts.length === 0)
@@ -50,6 +47,6 @@ export function planPage(plan: Plan, more?: string): string {
     ...head,
     ...table,
     ...(shown.length === 0 ? [] : ["", ...shown]),
-    ...(more === undefined ? [] : ["", `    ${more}`]),
+    ...(footer === undefined ? [] : ["", `    ${footer}`]),
   ].join("\n");
 }

@@ -1,4 +1,4 @@
-/** What stands against a change: in the place of its plan, and nothing beside it. */
+/** The page of a refused change, shown instead of its plan. */
 import { type Refusal, acknowledgeLine, missingRisks, refusalTexts } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
@@ -10,19 +10,19 @@ const mostReasons = 12;
  * @param acknowledged risks that the configuration accepts already
  */
 export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
-  const told = reasons.slice(0, mostReasons);
+  const shown = reasons.slice(0, mostReasons);
   const more =
     reasons.length > mostReasons ? [`  … and ${countedNoun(reasons.length - mostReasons, "more reason")}`] : [];
-  const [only = ""] = refusalTexts(told);
+  const [only = ""] = refusalTexts(shown);
   const page =
     reasons.length === 1
       ? [`refused, nothing was touched: ${only}`]
       : [
           `refused, nothing was touched: ${reasons.length} reasons, to be mended in this order`,
-          ...refusalTexts(told).map((reason, at) => `  ${at + 1}. ${reason}`),
+          ...refusalTexts(shown).map((reason, at) => `  ${at + 1}. ${reason}`),
           ...more,
         ];
-  return [...page, ...acceptanceLines(missingRisks(told), acknowledged)].join("\n");
+  return [...page, ...acceptanceLines(missingRisks(shown), acknowledged)].join("\n");
 }
 
 /** The line to paste, once for all risks of the page. */

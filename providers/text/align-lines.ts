@@ -3,7 +3,7 @@
 /** For every line of the one text its index in the other, or undefined. */
 type Alignment = (number | undefined)[];
 
-/** So many pairs of lines are compared one by one, which takes some 10 ms. Longer texts are first cut at lines that both have. */
+/** So many pairs of lines are compared directly, in some 10 ms. Longer texts are first cut at common lines. */
 const AFFORDABLE = 2_000_000;
 
 /**
@@ -33,7 +33,7 @@ export function alignLines(
 const shifted = (alignment: Alignment, by: number): Alignment =>
   alignment.map((at) => (at === undefined ? undefined : at + by));
 
-/** Cuts at the lines that both have exactly once, then aligns what lies between; with none of them nothing is the same. */
+/** Cuts at the lines that both have exactly once, and aligns the pieces; without such a line nothing matches. */
 function alignMiddle(before: readonly string[], after: readonly string[]): Alignment {
   if (before.length * after.length <= AFFORDABLE) return alignByTable(before, after, new Set());
   const anchors = rising(onceInBoth(before, after));
@@ -78,13 +78,13 @@ function rising(pairs: readonly Pair[]): Pair[] {
     }
     (piles[low] ??= []).push({ pair, under: (piles[low - 1]?.length ?? 0) - 1 });
   }
-  const found: Pair[] = [];
+  const sequence: Pair[] = [];
   for (let pile = piles.length - 1, at = (piles[pile]?.length ?? 0) - 1; pile >= 0; pile--) {
     const top = piles[pile]?.[at];
-    if (top) found.push(top.pair);
+    if (top) sequence.push(top.pair);
     at = top?.under ?? 0;
   }
-  return found.reverse();
+  return sequence.reverse();
 }
 
 /**

@@ -38,13 +38,13 @@ export class Refusal extends Error {
     return new Refusal(this.code, `${place}: ${this.message}`, { about, risks: this.risks });
   }
 
-  /** They tell the same, whatever their words. */
+  /** Two refusals are the same by code and subject, whatever their words. */
   isSameAs(other: Refusal): boolean {
     return this.code === other.code && this.about === other.about;
   }
 }
 
-/** Facts that a plan needs are missing, since a host could not be asked. Preflight reports the same in its own words. */
+/** A plan lacks facts because a host could not be asked. Preflight reports that host by a refusal of its own. */
 export class Unanswered extends Refusal {
   constructor(text: string, facts?: RefusalFacts) {
     super("unanswered", text, facts);
@@ -55,7 +55,7 @@ export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals
 
 /** Each refusal once, in the order in which they come first. */
 export const withoutDoubles = (refusals: readonly Refusal[]): Refusal[] =>
-  refusals.filter((one, at) => !refusals.slice(0, at).some((earlier) => earlier.isSameAs(one)));
+  refusals.filter((refusal, at) => !refusals.slice(0, at).some((earlier) => earlier.isSameAs(refusal)));
 
 /** What the work returns; undefined when it throws a Refusal. */
 export function unlessRefused<T>(work: () => T): T | undefined {

@@ -110,10 +110,7 @@ export function dropItems(text: string, assignment: Assignment, leaves: (item: s
   return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, left };
 }
 
-/**
- * For every character of the joined items whether it stays. A comma goes with the item before it; the last item takes the comma that
- * would dangle.
- */
+/** Whether each character stays. A comma goes with the item before it, and none is left dangling at the end. */
 function keptCharacters(items: readonly string[], goes: readonly boolean[]): boolean[] {
   const lastKept = goes.lastIndexOf(false);
   return items.flatMap((item, index) => {
@@ -135,7 +132,7 @@ function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): strin
   return written.length > 0 ? written.join("") : (pieces[0]?.quote ?? "").repeat(2);
 }
 
-/** Whether the line could decide what the key is set to. Another key's value may mention it; `export KEY` sets nothing. */
+/** Could the line set the key? A mention in another key's value cannot, nor can `export KEY`. */
 function concerns(line: ScannedLine, key: string): boolean {
   if (!new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
@@ -211,7 +208,7 @@ function scanLines(text: string): ScannedLine[] {
   return lines;
 }
 
-/** Words and operators of one line that begins inside `open`, behind `joined`; stops at a comment or at what does not close on it. */
+/** Splits a line that begins inside `open`, behind `joined`; stops at a comment or an unclosed quote. */
 function scan(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
   let at = open === "" || open === "\\" ? 0 : afterQuote(line, open);

@@ -1,9 +1,6 @@
-/**
- * How a script for sh clears up after itself, whatever ends it. `timeout` sends its signal to all that the script has started, and we may send another: neither must
- * end the `rm` that clears up.
- */
+/** A script's clean-up, which no signal may cut short: `timeout` signals all its children, and we may send more. */
 
-/** From here on neither the script nor what it starts minds a signal; but KILL. */
+/** From here on the script and its children ignore these signals. */
 export const ignoreSignals = 'trap "" HUP INT PIPE TERM';
 
 const codes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;

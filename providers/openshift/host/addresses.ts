@@ -3,7 +3,7 @@ import type { HostIdentity } from "./identity.ts";
 
 const HEXTETS = 8;
 
-/** One spelling per IPv6 address: `FD00:0::1` and `fd00::1` are the same machine. A name is lower-cased and loses its final dot. */
+/** One spelling per address: `FD00:0::1` equals `fd00::1`, and a name is lower-cased and loses its final dot. */
 export function canonicalAddress(address: string): string {
   const lower = address.toLowerCase();
   if (!/^[0-9a-f:]*:[0-9a-f:]*$/.test(lower)) return lower.endsWith(".") ? lower.slice(0, -1) : lower;
@@ -39,6 +39,6 @@ export function isIpLiteral(address: string): boolean {
 
 /** Whether a host that calls itself `called` may be the one of this name: either may lack the domain. */
 export function mayBeSameHost(called: string, name: string): boolean {
-  const [one, other] = [called.toLowerCase(), name.toLowerCase()];
-  return one !== "" && (one === other || other.startsWith(`${one}.`) || one.startsWith(`${other}.`));
+  const [first, second] = [called.toLowerCase(), name.toLowerCase()];
+  return first !== "" && (first === second || second.startsWith(`${first}.`) || first.startsWith(`${second}.`));
 }

@@ -103,7 +103,7 @@ export function readService(parts: ReadonlyMap<string, AnswerPart>, unit: string
   const answer = partText(parts.get(`service:${unit}`));
   if (!/^LoadState=loaded$/m.test(answer)) return undefined;
   const requiredBy = [...answer.matchAll(/^(?:RequiredBy|BoundBy|ConsistsOf)=(.+)$/gm)].flatMap(([, units = ""]) =>
-    units.split(" ").filter((one) => /^[\w:@.\\-]+\.\w+$/.test(one)),
+    units.split(" ").filter((name) => /^[\w:@.\\-]+\.\w+$/.test(name)),
   );
   return {
     unit,
@@ -135,11 +135,10 @@ export interface ClockDifference {
 }
 
 /**
- * @param time what the host said, whole seconds since the epoch; 0: it could not
- * @param asked by this machine's clock, in milliseconds since the epoch
- * @param answered the same, later: the host looked at its clock in between
+ * @param time the host's clock, in whole seconds since the epoch; 0 if unknown
+ * @param askedAt this machine's clock before the question, in milliseconds; `answeredAt` is the same after it
  */
-export function clockDifference(time: number, asked: number, answered: number): ClockDifference | undefined {
-  if (!(time > 0) || answered < asked) return undefined;
-  return { least: time - answered / 1000, most: time + 1 - asked / 1000 };
+export function clockDifference(time: number, askedAt: number, answeredAt: number): ClockDifference | undefined {
+  if (!(time > 0) || answeredAt < askedAt) return undefined;
+  return { least: time - answeredAt / 1000, most: time + 1 - askedAt / 1000 };
 }

@@ -38,7 +38,7 @@ export interface AnswerPart {
 /** A part's bytes as UTF-8; empty without the part. */
 export const partUtf8 = (part: AnswerPart | undefined): string => Buffer.from(part?.bytes ?? []).toString("utf8");
 
-/** Name and part, in the order of the answer; a name may come more than once. Empty for what is not understood, or was cut off. */
+/** The parts in their order; a name may repeat. Empty for an answer that is not understood or was cut off. */
 export function answerPartsInOrder(stdout: string): (readonly [name: string, part: AnswerPart])[] {
   for (const line of stdout.split("\n")) {
     const [mark, answer] = markedIn(line);

@@ -16,9 +16,9 @@ export const hostApiPort = ({ apiPort = usualApiPort }: Pick<HostIdentity, "apiP
 
 /** What a declared host is called elsewhere. */
 export interface HostNames {
-  /** By the cluster; absent: as it is declared. */
+  /** Its Node's name, if that is not the declared one. */
   readonly node?: string;
-  /** By itself and the cluster: names and addresses that no other declared host has. */
+  /** Further names and addresses, which no other declared host has. */
   readonly others: readonly string[];
   /** Where its API listens; absent: on 8443. */
   readonly apiPort?: number;
@@ -41,10 +41,10 @@ export function identityOf(name: string, { stays, leaves, called }: KnownHosts):
   return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
 }
 
-/** How `oc` calls a declared host. */
+/** The name of a declared host's Node. */
 export const nodeNameOf = (name: string, { called }: Pick<KnownHosts, "called">): string =>
   called?.[name]?.node ?? name;
 
-/** Declared names → how `oc` calls them. */
+/** Declared names → names of their Nodes. */
 export const nodeNames = (names: readonly string[], change: Pick<KnownHosts, "called">): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));

@@ -1,4 +1,4 @@
-/** What the hosts of a cluster are to it. */
+/** The roles of a cluster's hosts. */
 import type { HostAddresses } from "./facts.ts";
 
 export type Role = "master" | "etcd" | "node" | "balancer";
@@ -39,7 +39,7 @@ export function allWithRole(
   ...wanted: readonly Role[]
 ): HostAddresses {
   const staying = withRole(stays, ...wanted);
-  // a name that another host has got since is that one's
+  // a name that a staying host has taken over means the staying host
   return { ...staying, ...withRole(leaves, ...wanted), ...staying };
 }
 

@@ -1,8 +1,9 @@
 /** The stack's configuration and its checks. The keys' names never change: they are the administrator's interface. */
 import { z } from "zod";
+import { filterKeys, mapValues } from "./collections.ts";
 import { canonicalAddress } from "./openshift/host/addresses.ts";
 import type { HostAddresses } from "./openshift/host/facts.ts";
-import { type ClusterHosts, type ClusterHost, type Role, asMasters, addressesOf } from "./openshift/host/roles.ts";
+import { type ClusterHost, type ClusterHosts, type Role, addressesOf, asMasters } from "./openshift/host/roles.ts";
 import { Refusal } from "./text/refusal.ts";
 
 const label = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
@@ -308,12 +309,10 @@ const declaredOnlyForEtcd = (
   hosts: Settings["etcd"]["hosts"],
   others: Readonly<Record<string, object>>,
 ): Settings["etcd"]["hosts"] =>
-  Object.fromEntries(
-    Object.entries(hosts).filter(([name, { address }]) => {
-      const other = others[name] ?? {};
-      return !("address" in other) || canonicalAddress(String(other.address)) !== canonicalAddress(address);
-    }),
-  );
+  filterKeys(hosts, (name, { address }) => {
+    const other = others[name] ?? {};
+    return !("address" in other) || canonicalAddress(String(other.address)) !== canonicalAddress(address);
+  });
 
 /** A rehearsal host that is declared elsewhere too must have the same address there. */
 function otherAddress({ backup: { rehearsal }, ...settings }: Settings): string[] {
@@ -337,17 +336,15 @@ const incomplete = ({ inventory: { host: elsewhere, ...inventory } }: Settings):
     : []),
 ];
 
-/**
- * Every declared host, by what it is declared as. A load balancer of another kind than haproxy is none that can be reached.
- * @param masters in place of those of the configuration
- */
+/** The load balancers that are reached over SSH. */
+export const haproxiesIn = ({ loadBalancers }: Pick<Settings, "loadBalancers">): Record<string, HaproxySettings> =>
+  mapValues(loadBalancers, (entry) => (entry.kind === "haproxy" ? entry : undefined));
+
+/** Every declared host with its roles. @param masters in place of those of the configuration */
 export function declaredHosts(
-  { etcd, nodes, loadBalancers, ...settings }: Settings,
+  settings: Settings,
   masters: HostAddresses = addressesOf(settings.masters),
 ): ClusterHosts {
-  const haproxies = Object.entries(loadBalancers).flatMap(([name, entry]) =>
-    entry.kind === "haproxy" ? [[name, entry] as const] : [],
-  );
   const hosts: Record<string, ClusterHost> = { ...asMasters(masters) };
   const declare = (role: Role, some: readonly (readonly [string, { readonly address: string }])[]): void => {
     for (const [name, { address }] of some) {
@@ -355,8 +352,8 @@ export function declaredHosts(
       hosts[name] = { ...known, roles: [...new Set([...roles, role])] };
     }
   };
-  declare("etcd", Object.entries(etcd.hosts));
-  declare("node", Object.entries(nodes));
-  declare("balancer", haproxies);
+  declare("etcd", Object.entries(settings.etcd.hosts));
+  declare("node", Object.entries(settings.nodes));
+  declare("balancer", Object.entries(haproxiesIn(settings)));
   return hosts;
 }

@@ -1,6 +1,6 @@
 /** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
+import { filterKeys, mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { typedEntries } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { Change } from "./world.ts";
 
@@ -18,23 +18,19 @@ interface DeclaredEntry {
   readonly sshAddress?: string | undefined;
 }
 
-/** Every declared host: its role, its name, and what is declared of it. */
-function declaredEntries({
-  stays,
-  settings,
-  logIns = {},
-}: Change): (readonly [role: string, name: string, DeclaredEntry])[] {
-  const masters = typedEntries(withRole(stays, "master")).map(
-    ([name, address]) => ["masters", name, { address, sshAddress: logIns[name]?.sshAddress }] as const,
-  );
+/** Every declared host: its role, its name, and its entry. */
+function declaredEntries({ stays, settings, logIns = {} }: Change): [role: string, name: string, DeclaredEntry][] {
+  const withSsh = (address: string, name: string) => ({ address, sshAddress: logIns[name]?.sshAddress });
   const { nodes, loadBalancers, etcd } = settings;
-  const others = typedEntries<Readonly<Record<string, object>>>({ "etcd.hosts": etcd.hosts, nodes, loadBalancers });
-  return [
-    ...masters,
-    ...others.flatMap(([role, hosts]) =>
-      typedEntries(hosts).map(([name, entry]) => [role, name, entry as DeclaredEntry] as const),
-    ),
-  ];
+  const byRole = {
+    masters: mapValues(withRole(stays, "master"), withSsh),
+    "etcd.hosts": etcd.hosts,
+    nodes,
+    loadBalancers,
+  };
+  return Object.entries(byRole).flatMap(([role, hosts]) =>
+    Object.entries<object>(hosts).map(([name, entry]): [string, string, DeclaredEntry] => [role, name, entry]),
+  );
 }
 
 /** The declared host that has this one's name or address now. */
@@ -53,8 +49,6 @@ export function successorOf(name: string, change: Change): Successor | undefined
 
 /** The change without the leaving hosts that have a successor: no plan is ever made for them. */
 export function withoutSucceeded(change: Change): Change {
-  const leaves = typedEntries(change.leaves).filter(([name]) => successorOf(name, change) === undefined);
-  return leaves.length === Object.keys(change.leaves).length
-    ? change
-    : { ...change, leaves: Object.fromEntries(leaves) };
+  const leaves = filterKeys(change.leaves, (name) => successorOf(name, change) === undefined);
+  return Object.keys(leaves).length === Object.keys(change.leaves).length ? change : { ...change, leaves };
 }

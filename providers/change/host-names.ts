@@ -1,9 +1,10 @@
 /** Who is who: a master has one name in the configuration, and others in the cluster, in etcd and for itself. */
+import { mapValues } from "../collections.ts";
 import type { ClusterFacts, ClusterNode } from "../openshift/cluster/facts.ts";
 import { addressMatcher, canonicalAddress } from "../openshift/host/addresses.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { type HostNames, type KnownHosts, identityOf, usualApiPort } from "../openshift/host/identity.ts";
-import { type ClusterHosts, type Role, allWithRole, withRole, hasRole } from "../openshift/host/roles.ts";
+import { type ClusterHost, type ClusterHosts, allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import type { Change, World } from "./world.ts";
 
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
@@ -45,14 +46,11 @@ function withEtcdRoles(world: HostsAndCluster, hosts: ClusterHosts): ClusterHost
   const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
   const hasOthers = Object.keys(withRole(hosts, "etcd")).some((name) => !(name in masters));
   const isApart = hasOthers || without.length < Object.keys(masters).length;
-  return Object.fromEntries(
-    Object.entries(hosts).map(([name, host]) => {
-      if (!(name in masters)) return [name, host];
-      const others = host.roles.filter((role) => role !== "etcd");
-      const roles: readonly Role[] = isApart && without.includes(name) ? others : [...others, "etcd"];
-      return [name, { ...host, roles }];
-    }),
-  );
+  return mapValues(hosts, (host, name): ClusterHost => {
+    if (!(name in masters)) return host;
+    const others = host.roles.filter((role) => role !== "etcd");
+    return { ...host, roles: isApart && without.includes(name) ? others : [...others, "etcd"] };
+  });
 }
 
 /** etcd runs there or is set up to; this is assumed of a host that could not be asked. */
@@ -129,8 +127,6 @@ export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster:
       const name = nodes.get(node.name);
       return name === undefined ? node : { ...node, name, called: node.name };
     }),
-    controllers: Object.fromEntries(
-      Object.entries(cluster.controllers).map(([lease, holder]) => [lease, holders.get(holder) ?? holder]),
-    ),
+    controllers: mapValues(cluster.controllers, (holder) => holders.get(holder) ?? holder),
   };
 }

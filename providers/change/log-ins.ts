@@ -12,7 +12,5 @@ export function ownLogInOf({ masters, loadBalancers, nodes, etcd }: Settings, na
 }
 
 /** Reads log-ins from a state's inputs; an invalid value counts as none. */
-export const rememberedLogIns = (value: unknown): Record<string, LogInSettings> => {
-  const found = z.record(z.string(), z.object(logInFields)).safeParse(value);
-  return found.success ? found.data : {};
-};
+export const rememberedLogIns = (value: unknown): Record<string, LogInSettings> =>
+  z.record(z.string(), z.object(logInFields)).safeParse(value).data ?? {};

@@ -1,4 +1,5 @@
 /** Who is who in etcd: declared hosts and live members. */
+import { mapValues } from "../collections.ts";
 import type { EndpointStatus, ListedMember } from "../openshift/etcd/answers.ts";
 import { hostAndPort } from "../openshift/etcd/conf.ts";
 import { type MemberAddress, isSurvey, revisionOf } from "../openshift/etcd/member-survey.ts";
@@ -16,12 +17,10 @@ import type { Change, World } from "./world.ts";
 export function membersToSurvey(world: World, change: Change): Record<string, MemberAddress> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...withRole(change.leaves, "etcd"), ...withRole(change.stays, "etcd") };
-  return Object.fromEntries(
-    Object.entries(hosts).flatMap(([name, address]) => {
-      const member = unlessRefused(() => memberOfHost(name, change, listed));
-      return member?.started === true ? [[name, { id: member.id, url: clientUrl(address) }]] : [];
-    }),
-  );
+  return mapValues(hosts, (address, name) => {
+    const member = unlessRefused(() => memberOfHost(name, change, listed));
+    return member?.started === true ? { id: member.id, url: clientUrl(address) } : undefined;
+  });
 }
 
 /** The etcd facts of the first staying host whose member is healthy, in the declared order. */
@@ -61,12 +60,10 @@ export function memberOfHost(
 /** The members of the staying hosts, by host name. */
 export function stayingMembers(world: World, change: Change): Record<string, { id: string; peerURL: string }> {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  return Object.fromEntries(
-    Object.keys(withRole(change.stays, "etcd")).flatMap((name) => {
-      const member = memberOfHost(name, change, members);
-      return member === undefined ? [] : [[name, { id: member.id, peerURL: member.peerURLs[0] ?? "" }]];
-    }),
-  );
+  return mapValues(withRole(change.stays, "etcd"), (_address, name) => {
+    const member = memberOfHost(name, change, members);
+    return member && { id: member.id, peerURL: member.peerURLs[0] ?? "" };
+  });
 }
 
 /** Every member under its host's declared name, or else its own, with the health that its host reports. */

@@ -1,7 +1,7 @@
 /** What planners share: the facts that a plan cannot do without, and edits of files on hosts. */
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
-import { type FileFacts, type FileReplacement, isReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
 import type { Step } from "./step.ts";
@@ -51,35 +51,31 @@ export function fileWithoutLeaving(
   return edit && { edit, names };
 }
 
-/** A master that stays. @throws Unanswered when it could not be asked: what is not known is not done */
-export function stayingMasterFacts(world: World, name: string): MasterFacts {
-  const facts = world.hosts[name];
+/** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
+export function requireAnswer<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
   throw new Unanswered(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, { about: name });
 }
 
-/** A leaving master; undefined when it is gone, or needed no more because its Node, the last of it, has been deleted. */
+export const stayingMasterFacts = (world: World, name: string): MasterFacts => requireAnswer(name, world.hosts[name]);
+
+/** Undefined for a silent master that is acknowledged as gone, or whose Node is deleted already. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
   if (isAcceptedGone(name, world, change) || !answeredCluster(world).nodes.some((node) => node.name === name))
     return undefined;
-  throw new Unanswered(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, { about: name });
+  return requireAnswer<MasterFacts>(name, facts);
 }
 
-export function answeredCluster(world: World): ClusterFacts {
-  const { cluster } = world;
+export function answeredCluster({ cluster }: World): ClusterFacts {
   if (!isReachable(cluster)) throw new Unanswered(`the cluster could not be asked: ${cluster.unreachable}`);
   if (cluster.unknown.length > 0) throw new Unanswered(`the cluster could not be asked: ${cluster.unknown.join("; ")}`);
   return cluster;
 }
 
 export function answeredBalancer(world: World, change: Change, balancer: string): BalancerFacts {
-  const facts = world.balancers[balancer];
-  if (!isReachable(facts))
-    throw new Unanswered(`${balancer} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, {
-      about: balancer,
-    });
+  const facts = requireAnswer<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
   const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
   if (facts.config.files.length === 0)

@@ -45,20 +45,19 @@ export const editsOfStep = (step: Step): readonly FileReplacement[] =>
 /** What identifies a step from one run to the next. */
 export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
 
+export const diffInStep = (step: Step, edit: FileReplacement): string =>
+  (step.do === "edit-inventory" ? inventoryDiffOf : diffOf)(edit);
+
 /** The plan of a resource, ready to be printed. */
 export function renderSteps(steps: readonly Step[]): string {
   return steps
     .map((step, n) => {
-      const commands = (step.commands ?? []).map((command) => `\n       $ ${escapeControls(command)}`);
-      const notes = (step.notes ?? []).map((note) => `\n       (${escapeControls(note)})`);
-      const diffs = editsOfStep(step).map(
-        (edit) =>
-          `\n${(step.do === "edit-inventory" ? inventoryDiffOf : diffOf)(edit)
-            .split("\n")
-            .map((line) => `       ${line}`)
-            .join("\n")}`,
-      );
-      return `  ${n + 1}. ${escapeControls(stepLabel(step))}${commands.join("")}${notes.join("")}${diffs.join("")}`;
+      const details = [
+        ...(step.commands ?? []).map((command) => `$ ${escapeControls(command)}`),
+        ...(step.notes ?? []).map((note) => `(${escapeControls(note)})`),
+        ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
+      ];
+      return [`  ${n + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");
     })
     .join("\n");
 }

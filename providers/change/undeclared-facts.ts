@@ -1,6 +1,6 @@
 /** Extra facts for adopting a cluster that names an undeclared master. */
 import { type FileFacts, type Unreachable, fileFromBytes } from "../openshift/host/facts.ts";
-import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
+import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { sh } from "../text/quote.ts";
 
@@ -41,8 +41,7 @@ export function keptFacts(stdout: string): KeptFile[] {
   const parts = answerParts(stdout);
   return [...parts].flatMap(([name, part]) => {
     const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
-    const said = Buffer.from(parts.get(`at:${n ?? ""}`)?.bytes ?? []).toString("utf8");
-    const [, at, path] = /^(\d+) (\/.*)$/s.exec(said) ?? [];
+    const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(parts.get(`at:${n ?? ""}`))) ?? [];
     return part.state === 0 && path !== undefined ? [{ ...fileFromBytes(path, part.bytes), at: Number(at) }] : [];
   });
 }

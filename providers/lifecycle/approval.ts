@@ -41,14 +41,8 @@ export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: Worl
   const edited = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),
   );
-  return [
-    ...new Set(
-      edited.flatMap(({ where, before }) => {
-        const now = current.get(where);
-        return now === undefined || now.sha256 === before ? [] : [where];
-      }),
-    ),
-  ];
+  const changed = edited.filter(({ where, before }) => (current.get(where)?.sha256 ?? before) !== before);
+  return [...new Set(changed.map(({ where }) => where))];
 }
 
 interface ReadFile {

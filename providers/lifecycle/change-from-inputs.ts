@@ -2,6 +2,7 @@
 import { removalPlansFor } from "../chain.ts";
 import { ownLogInOf, rememberedLogIns } from "../change/log-ins.ts";
 import type { Change } from "../change/world.ts";
+import { filterKeys, mapValues } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import type { HostNames } from "../openshift/host/identity.ts";
 import { allWithRole, asMasters } from "../openshift/host/roles.ts";
@@ -15,29 +16,21 @@ export const addressOfInput = (value: string): string =>
 export const textMapIn = (value: unknown): Record<string, string> =>
   typeof value === "object" && value !== null ? (value as Record<string, string>) : {};
 export const textListIn = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
-export const addressesOfInput = (value: unknown): Record<string, string> =>
-  Object.fromEntries(Object.entries(textMapIn(value)).map(([name, one]) => [name, addressOfInput(one)]));
+export const addressesOfInput = (value: unknown): Record<string, string> => mapValues(textMapIn(value), addressOfInput);
 export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<string, string> =>
-  Object.fromEntries(Object.entries(hosts).filter(([name]) => !(name in gone)));
+  filterKeys(hosts, (name) => !(name in gone));
 
-/** What hosts are called besides, as an earlier check has kept it. */
+/** The hosts' other names, as an earlier check has stored them. */
 export const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
-  Object.fromEntries(
-    Object.entries(textMapIn(value) as Record<string, unknown>).flatMap(([name, one]): [string, HostNames][] => {
-      if (typeof one !== "object" || one === null) return [];
-      const { node, others, apiPort } = one as Record<string, unknown>;
-      return [
-        [
-          name,
-          {
-            ...(typeof node === "string" && { node }),
-            others: textListIn(others),
-            ...(typeof apiPort === "number" && { apiPort }),
-          },
-        ],
-      ];
-    }),
-  );
+  mapValues(textMapIn(value), (names: unknown) => {
+    if (typeof names !== "object" || names === null) return undefined;
+    const { node, others, apiPort } = names as Record<string, unknown>;
+    return {
+      ...(typeof node === "string" && { node }),
+      others: textListIn(others),
+      ...(typeof apiPort === "number" && { apiPort }),
+    };
+  });
 
 /** Hosts whose retirement may be unfinished. States of the first releases only list all that ever left. */
 export const begunRetirements = (olds: Inputs): Record<string, string> => textMapIn(olds["begun"] ?? olds["retired"]);
@@ -59,11 +52,9 @@ export function changeFromInputs(
 ): Change {
   const declared = addressesOfInput(news[kind.list]);
   const remembered = { ...rememberedLogIns(olds["logIns"]), ...rememberedLogIns(news["logIns"]) };
-  const logIns = Object.fromEntries(
-    Object.keys({ ...leaving, ...declared }).flatMap((name) => {
-      const own = ownLogInOf(settings, name) ?? (name in declared ? undefined : remembered[name]);
-      return own === undefined ? [] : [[name, own]];
-    }),
+  const logIns = mapValues(
+    { ...leaving, ...declared },
+    (_address, name) => ownLogInOf(settings, name) ?? (name in declared ? undefined : remembered[name]),
   );
   const retired = withoutHosts({ ...textMapIn(olds["retired"]), ...textMapIn(news["retired"]), ...leaving }, declared);
   const hosts = { stays: declaredHosts(settings, declared), leaves: asMasters(leaving) };

@@ -1,7 +1,7 @@
 /** The resources of a stack and their inputs, as the configuration declares them. */
 import { resourceChain } from "../chain.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
-import type { Settings } from "../settings.ts";
+import { type Settings, haproxiesIn } from "../settings.ts";
 import { Refusal } from "../text/refusal.ts";
 import { resourceLabel } from "./change-from-inputs.ts";
 import type { Inputs, ResourceKind } from "./resource-definition.ts";
@@ -21,9 +21,7 @@ export const declaredInputs = (kind: ResourceKind, settings: Settings, name: str
 
 /** In the chain's order; load balancers of the kind `command` are not included. */
 export function declaredResources(settings: Settings): DeclaredResource[] {
-  const haproxies = Object.entries(settings.loadBalancers).flatMap(([name, { kind }]) =>
-    kind === "haproxy" ? [name] : [],
-  );
+  const haproxies = Object.keys(haproxiesIn(settings));
   return (resourceChain as readonly ResourceKind[]).flatMap((kind) =>
     (kind.name === undefined ? haproxies : [kind.name]).map((name) => ({
       kind,

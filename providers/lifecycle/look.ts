@@ -10,6 +10,7 @@ import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { isLeftInCluster } from "../change/planner.ts";
 import type { Change, ExtraFacts, LocalFacts, World } from "../change/world.ts";
+import { awaitValues, filterKeys } from "../collections.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
 import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
 import { type ClusterFacts, clusterFacts } from "../openshift/cluster/facts.ts";
@@ -38,6 +39,7 @@ import { expandHome } from "../remote/machine/home.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
 import { hostPatterns } from "../retirement-report/leftovers/words.ts";
 import { lookForLeftovers } from "../retirement-report/look.ts";
+import { haproxiesIn } from "../settings.ts";
 import { messageOf } from "../text/refusal.ts";
 
 /** Each adds its part of the world; never throws. */
@@ -178,12 +180,8 @@ export class CachedLooks {
 
   /** The archived certificate authorities of leaving hosts that cannot be asked. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
-    const gone = Object.keys(change.leaves).filter((name) => name in hosts && !isReachable(hosts[name]));
-    return Object.fromEntries(
-      await Promise.all(
-        gone.map(async (name) => [name, await archivedAuthorities(this.#session.archive, name)] as const),
-      ),
-    );
+    const gone = filterKeys(change.leaves, (name) => name in hosts && !isReachable(hosts[name]));
+    return awaitValues(gone, (_host, name) => archivedAuthorities(this.#session.archive, name));
   }
 
   #probe<T>(name: string, address: string, script: string, read: (stdout: string) => T): Promise<T | Unreachable> {
@@ -191,18 +189,9 @@ export class CachedLooks {
     return askHost(this.#session.host(name, address), script, options, read);
   }
 
-  async #all<H, T>(
-    hosts: Readonly<Record<string, H>>,
-    ask: (name: string, host: H) => Promise<T>,
-  ): Promise<Record<string, T>> {
-    return Object.fromEntries(
-      await Promise.all(Object.entries(hosts).map(async ([name, host]) => [name, await ask(name, host)] as const)),
-    );
-  }
-
-  /** Looks at masters and hosts of etcd; at one that is acknowledged as gone, and was, not for a while. */
+  /** Looks at masters and hosts of etcd. */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
-    return this.#all(hosts, (name, address) =>
+    return awaitValues(hosts, (address, name) =>
       this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), hostFreshness, name),
     );
   }
@@ -220,10 +209,7 @@ export class CachedLooks {
   }
 
   #balancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
-    const haproxies = Object.entries(this.#session.settings.loadBalancers).flatMap(([name, entry]) =>
-      entry.kind === "haproxy" ? [[name, entry] as const] : [],
-    );
-    return this.#all(Object.fromEntries(haproxies), (name, entry) =>
+    return awaitValues(haproxiesIn(this.#session.settings), (entry, name) =>
       askAtApiPort(entry, change, (api) => {
         const script = balancerProbe(balancerProbeOptions(entry, change, api));
         const ask = () =>

@@ -1,15 +1,11 @@
 /** A plan as a document with every detail, for programs and for whoever approves it. Its hash is its name. */
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import { observedMembers, stayingEtcd } from "../change/members.ts";
-import { diffOf, editsOfStep } from "../change/show.ts";
+import { diffInStep, editsOfStep } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
-import type { Change, World } from "../change/world.ts";
 import { withRole } from "../openshift/host/roles.ts";
-import { inventoryDiffOf } from "../openshift/inventory/masked-diff.ts";
 import { escapeControls } from "../text/quote.ts";
-import { unlessRefused } from "../text/refusal.ts";
-import { type Outline, type OutlinePart, type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { type Outline, type OutlinePart, type Plan, etcdNow, leavingNow, neverAgain, outlineOf } from "./outline.ts";
 
 const anyText = z.string();
 const anyTexts = z.array(anyText);
@@ -92,7 +88,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
           path: edit.before.path,
           before: edit.before.sha256,
           after: sha256(edit.after),
-          diff: (step.do === "edit-inventory" ? inventoryDiffOf : diffOf)(edit),
+          diff: diffInStep(step, edit),
         })),
       })),
     })),
@@ -128,7 +124,7 @@ const lasting = (step: Step, text: string): string =>
   step.do === "snapshot" ? text.replaceAll(step.revision, "…") : text;
 
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
-  const members = etcdMembersSeen(world, change);
+  const members = etcdNow(world, change) ?? [];
   const leaving = leavingNow(change, before);
   const masters = {
     ...withRole(change.stays, "master"),
@@ -144,8 +140,3 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
   };
 }
-
-const etcdMembersSeen = (world: World, change: Change): { name: string; leader: boolean }[] => {
-  const view = stayingEtcd(world, change);
-  return (view && unlessRefused(() => observedMembers(world, change, view.etcd))) ?? [];
-};

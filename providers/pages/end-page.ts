@@ -51,13 +51,10 @@ const reportCommand = "pulumi stack output report";
 function credentialsIn(reports: readonly RetirementRecord[]): string[] {
   const count = reports.reduce((sum, report) => sum + report.credentials.length, 0);
   if (count === 0) return [];
-  return reports.every(({ destroyed }) => destroyed === true)
-    ? [
-        `destroy the backups and etcd's data there, when nobody needs the way back: \`${reportCommand}\` has the commands`,
-      ]
-    : [
-        `destroy ${countedNoun(count, "credential")} there that still open the cluster: \`${reportCommand}\` has the commands`,
-      ];
+  const what = reports.every(({ destroyed }) => destroyed === true)
+    ? "the backups and etcd's data there, when nobody needs the way back"
+    : `${countedNoun(count, "credential")} there that still open the cluster`;
+  return [`destroy ${what}: \`${reportCommand}\` has the commands`];
 }
 
 const firstItems = (items: readonly string[], rest: string): string[] =>

@@ -3,9 +3,10 @@ import { observedMembers, stayingEtcd } from "../change/members.ts";
 import { scheduleOf } from "../change/schedule.ts";
 import type { Step } from "../change/step.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
+import { sumOf } from "../collections.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
-import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { countedNoun, shortNames } from "./layout.ts";
 
@@ -125,10 +126,10 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
 
 /** What runs beside each other takes as long as the longest. */
 const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (step: Step) => number): number =>
-  scheduleOf(steps, change.settings.flannel.atOnce).reduce((sum, { chains, atOnce }) => {
-    const each = chains.map((chain) => chain.reduce((of, step) => of + secondsOf(step), 0));
-    return sum + Math.max(Math.max(0, ...each), each.reduce((all, one) => all + one, 0) / atOnce);
-  }, 0);
+  sumOf(scheduleOf(steps, change.settings.flannel.atOnce), ({ chains, atOnce }) => {
+    const longest = Math.max(0, ...chains.map((chain) => sumOf(chain, secondsOf)));
+    return Math.max(longest, sumOf(chains.flat(), secondsOf) / atOnce);
+  });
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
@@ -148,21 +149,17 @@ const mayFail = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(
 
 export function standingNow(world: World, change: Change): string {
   const etcd = etcdNow(world, change);
-  const ready = Object.keys(withRole(change.stays, "master")).filter((name) => {
-    const facts = world.hosts[name];
-    return isReachable(facts) && facts.readiness.ready;
-  });
-  const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
-  return [
-    `${ready.length} of ${countedNoun(Object.keys(withRole(change.stays, "master")).length, "master")} ready`,
-    ...(etcd === undefined ? [] : [`etcd ${healthyOf(etcd)} healthy`]),
-    ...(nodes.length === 0
-      ? []
-      : [`${nodes.filter((node) => node.ready).length} of ${countedNoun(nodes.length, "node")} ready`]),
-  ].join(", ");
+  const masters = stayingMasters(change);
+  const ready = masters.filter((name) => ifReachable(world.hosts[name])?.readiness.ready);
+  const nodes = ifReachable(world.cluster)?.nodes ?? [];
+  const parts = [`${ready.length} of ${countedNoun(masters.length, "master")} ready`];
+  if (etcd !== undefined) parts.push(`etcd ${healthyOf(etcd)} healthy`);
+  if (nodes.length > 0)
+    parts.push(`${nodes.filter((node) => node.ready).length} of ${countedNoun(nodes.length, "node")} ready`);
+  return parts.join(", ");
 }
 
-function etcdNow(world: World, change: Change): readonly ObservedMember[] | undefined {
+export function etcdNow(world: World, change: Change): readonly ObservedMember[] | undefined {
   const view = stayingEtcd(world, change);
   return view && unlessRefused(() => observedMembers(world, change, view.etcd));
 }

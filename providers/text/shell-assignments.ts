@@ -50,22 +50,7 @@ const WORD = /(?:[^ \t'"\\;&|()<>]|'[^']*'|"(?:\\.|[^"\\])*"|\\.)+/y;
 const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"/g;
 const OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
 const CLOSERS = new Set(["fi", "done", "esac", "}"]);
-const LEADS_COMMAND = new Set([
-  "then",
-  "do",
-  "else",
-  "elif",
-  "!",
-  "if",
-  "while",
-  "until",
-  "{",
-  ";",
-  "&",
-  "|",
-  "(",
-  ")",
-]);
+const LEADS_COMMAND = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
 
 /**
  * The last assignment of `key`, or undefined when no line assigns it.

@@ -62,6 +62,10 @@ export interface FileReplacement {
 export const isReachable = <T extends object>(facts: T | Unreachable | undefined): facts is T =>
   facts !== undefined && !("unreachable" in facts);
 
+/** The facts, or undefined where they could not be read. */
+export const ifReachable = <T extends object>(facts: T | Unreachable | undefined): T | undefined =>
+  isReachable(facts) ? facts : undefined;
+
 const decode = (bytes: Uint8Array): string => {
   const buffer = Buffer.from(bytes);
   const utf8 = buffer.toString("utf8");

@@ -1,4 +1,5 @@
 /** The roles of a cluster's hosts. */
+import { mapValues } from "../../collections.ts";
 import type { HostAddresses } from "./facts.ts";
 
 export type Role = "master" | "etcd" | "node" | "balancer";
@@ -29,9 +30,11 @@ export function hasRole(hosts: ClusterHosts, name: string, ...wanted: readonly R
 
 /** Name → address of those that have one of the roles, in their order. */
 export const withRole = (hosts: ClusterHosts, ...wanted: readonly Role[]): HostAddresses =>
-  Object.fromEntries(
-    Object.entries(hosts).flatMap(([name, host]) => (hasAnyRole(host, wanted) ? [[name, host.address]] : [])),
-  );
+  mapValues(hosts, (host) => (hasAnyRole(host, wanted) ? host.address : undefined));
+
+/** Names of the masters that stay, in the declared order. */
+export const stayingMasters = ({ stays }: { readonly stays: ClusterHosts }): string[] =>
+  Object.keys(withRole(stays, "master"));
 
 /** The same of all hosts of a change: those that stay, then those that leave. */
 export function allWithRole(

@@ -1,4 +1,4 @@
-/** The hand-over of a certificate authority: from its host, or out of an archive of this machine, to a master that stays. */
+/** Hands a certificate authority over to a staying host: from its holder, or from an archive on this machine. */
 import { posix } from "node:path";
 import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -16,7 +16,7 @@ import { type DeliveredArchive, packAuthority, takeEtcdAuthority, takeFolder, ta
 
 type HandOverStep = Step<"hand-over">;
 
-/** Where they belong, whatever place they were found in. */
+/** Where the authorities are put, wherever they were found. */
 const authorityFolders = { etcd: "/etc/etcd", openshift: "/etc/origin/master" } as const;
 
 /** What is sent, and where in it the authority lies. */
@@ -26,8 +26,8 @@ interface AuthorityStream extends Omit<DeliveredArchive, "digest" | "run"> {
 }
 
 /**
- * Nothing gets its place before it was compared with what was read and has signed a certificate that the cluster takes.
- * @throws RemoteError with the reason; the target is then as it was. Error when the archive was altered; Refusal when it cannot be opened
+ * Installs the authority only after it matched what was read and signed a certificate that the cluster trusts.
+ * @throws RemoteError (the target is unchanged); Error for an altered archive; Refusal for one that cannot be opened
  */
 export async function handOver(
   context: StepContext,
@@ -108,7 +108,7 @@ async function streamFromHost(
     deadline: 120,
     limit: largestTree + 8 * 1024 * 1024,
   });
-  // named one by one only where a name must be there; an archive made here holds nothing else
+  // this archive holds nothing else, so no member needs naming
   return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
 }
 
@@ -126,7 +126,7 @@ async function streamFromArchive(
   context.say(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
   const plain = await openArchive(archive, identity === undefined ? {} : { identityFile: expandHome(identity) });
-  // what goes wrong with it is told to whoever reads it; until then it must not end the process
+  // its reader gets the error; until there is a reader, an error must not end the process
   plain.on("error", () => undefined);
   return {
     stdin: () => plain,

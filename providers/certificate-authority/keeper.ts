@@ -1,8 +1,7 @@
 /**
- * Pure: who holds OpenShift's CA serial and etcd's CA, who is to have them when hosts leave, and what speaks against it.
- * - the highest hex serial holds; of equal ones the first in the inventory's group ([masters], [etcd]); a live host before an archive
- * - it goes to the first host of the group that stays; OpenShift's serial to every master that stays, as the vendor asks
- * - refused: different authorities in two places, one that the cluster does not trust, a serial that is no number, a holder that is gone without an archive
+ * Who holds OpenShift's CA serial and etcd's CA, and who gets them when hosts leave.
+ * - the highest serial holds; on a tie, the first host of the inventory's group, and a live host before an archive
+ * - etcd's CA goes to the group's first staying host; OpenShift's serial to every staying master, as the vendor asks
  */
 import { createHash } from "node:crypto";
 import type { ArchivedAuthority, AuthorityName } from "../archive/archived-authority.ts";
@@ -35,7 +34,7 @@ export const authorityDetails: Readonly<
   },
 };
 
-/** A place of an authority, on a host or in an archive of it. */
+/** One copy of an authority, on a host or in an archive of that host. */
 export interface Holding extends AuthorityFacts {
   readonly host: string;
   readonly archive?: ArchivedAuthority;
@@ -77,7 +76,7 @@ export const hasSameCertificate = (a: readonly string[], b: readonly string[]): 
   a.some((hash) => b.includes(hash));
 /** A serial without its certificate or key is no authority. */
 export const hasCertificateAndKey = ({ certificate, key }: AuthorityFacts): boolean => key && certificate.length > 0;
-/** What is to be copied can be told from what was read. */
+/** Its content has a hash, by which a copy can be verified. */
 export const isDigest = ({ digest }: AuthorityFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
 const isUsableHolding = (holding: Holding): boolean =>
   hasCertificateAndKey(holding) && serialNumberOf(holding) !== undefined;
@@ -89,16 +88,16 @@ export function custodyOf(world: World, change: Change, name: AuthorityName): Cu
   const kept = held.filter(({ host }) => host in keepers);
   const good = held.filter(isUsableHolding);
   const archived = hostNames(change.leaves).flatMap((host) => archivedHoldings(world, change, host, name));
-  // an archive of another authority than the one that is here is older than that
+  // an archive with a different authority than the staying hosts have is outdated
   const useful = archived.filter(
-    (one) =>
+    (holding) =>
       !kept.some(isUsableHolding) ||
-      kept.some((other) => isUsableHolding(other) && hasSameCertificate(one.certificate, other.certificate)),
+      kept.some((other) => isUsableHolding(other) && hasSameCertificate(holding.certificate, other.certificate)),
   );
-  const found = newestOf([...good, ...useful.filter(isUsableHolding)]);
+  const newest = newestOf([...good, ...useful.filter(isUsableHolding)]);
   const isLost = useful.length === 0 && deadHolderOf(world, change) !== undefined;
   const made = isLost && held.length === 0 && name === "openshift" ? newSerial(world, change) : [];
-  const holder = found ?? made[0];
+  const holder = newest ?? made[0];
   const leaving = [...held.filter(({ host }) => host in change.leaves), ...useful, ...made].filter(isUsableHolding);
   return {
     name,
@@ -117,13 +116,13 @@ const deadHolderOf = (world: World, change: Change): string | undefined =>
     : undefined;
 
 /**
- * Every master has the key of OpenShift's CA; what is lost with the first is how far it had counted. It counts by ones from 1, so a number of ten digits and more is
- * above all that it has given, and the day in it above any that began like this before.
+ * Every master has the key of OpenShift's CA; only the serial is lost with the first. Serials count up from 1, so ten
+ * digits exceed all that were issued, and today's date in the new one exceeds any that was made like this before.
  */
 function newSerial(world: World, change: Change): Holding[] {
   const [facts] = hostNames(withRole(change.stays, "master")).flatMap((host) => {
-    const one = world.hosts[host];
-    return isReachable(one) ? [one] : [];
+    const holding = world.hosts[host];
+    return isReachable(holding) ? [holding] : [];
   });
   const dead = deadHolderOf(world, change);
   if (facts === undefined || dead === undefined) return [];
@@ -142,7 +141,7 @@ function newSerial(world: World, change: Change): Holding[] {
   ];
 }
 
-/** Sort is stable: of equal serials the first, which is the inventory's; archives stand behind. */
+/** The sort is stable: on a tie the inventory's order decides, and archives come last. */
 const newestOf = (some: readonly Holding[]): Holding | undefined =>
   some.toSorted((a, b) =>
     serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
@@ -151,20 +150,22 @@ const newestOf = (some: readonly Holding[]): Holding | undefined =>
 const holdingsOn = (world: World, host: string, name: AuthorityName): Holding[] => {
   const facts = world.hosts[host];
   if (!isReachable(facts)) return [];
-  return facts.authority.filter((one) => authorityDetails[name].serial.test(one.path)).map((one) => ({ ...one, host }));
+  return facts.authority
+    .filter((holding) => authorityDetails[name].serial.test(holding.path))
+    .map((holding) => ({ ...holding, host }));
 };
 
 /** It is not encrypted, or there is a key. */
 export const isReadableArchive = ({ stored }: ArchivedAuthority, change: Change): boolean =>
   stored === undefined || change.settings.backup.identity !== undefined;
 
-/** Of the newest archive of a host that cannot be asked, that has it and can be opened. */
+/** For an unreachable host: the authority in its newest archive that has it and can be opened. */
 function archivedHoldings(world: World, change: Change, host: string, name: AuthorityName): Holding[] {
   if (isReachable(world.hosts[host])) return [];
   const usable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
   for (const archive of usable) {
     const places = archive.places.filter(
-      (one) => authorityDetails[name].serial.test(one.path) && hasCertificateAndKey(one),
+      (holding) => authorityDetails[name].serial.test(holding.path) && hasCertificateAndKey(holding),
     );
     if (places.length > 0) return places.map((place) => ({ ...place, host, archive }));
   }
@@ -197,7 +198,7 @@ interface HoldingsFound {
   /** Of hosts that leave, their archives included. */
   readonly leaving: readonly Holding[];
   readonly holder: Holding;
-  /** A killed run may have begun a new one: the others get it too. */
+  /** The old serial is lost. A killed run may have begun a new one, which the other masters get too. */
   readonly isLost: boolean;
 }
 
@@ -210,11 +211,12 @@ function neededHandOvers(
   const staying = order.filter((host) => host in keepers);
   const first = staying[0];
   if (first === undefined || hostNames(change.leaves).length === 0) return [];
-  const newest = (host: string) => newestOf(held.filter((one) => one.host === host && isUsableHolding(one)));
-  const isAsNew = (one: Holding | undefined) =>
-    one !== undefined &&
-    hasSameCertificate(one.certificate, holder.certificate) &&
-    serialOrLowest(one) >= serialOrLowest(holder);
+  const newest = (host: string) =>
+    newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
+  const isAsNew = (holding: Holding | undefined) =>
+    holding !== undefined &&
+    hasSameCertificate(holding.certificate, holder.certificate) &&
+    serialOrLowest(holding) >= serialOrLowest(holder);
   const has = (host: string) => isAsNew(newest(host));
   const to = (target: string): HandOver => ({ source: holder, target, replaces: newest(target) });
   const wasFirst = (order[0] ?? "") in change.leaves;
@@ -233,7 +235,7 @@ export function keeperOf(world: World, change: Change, name: AuthorityName): str
   return holder?.host ?? "";
 }
 
-/** Who of those that stay holds it once the change is done; undefined when that cannot be told. */
+/** The staying host that holds the authority after the change; undefined if that is not known. */
 export function keeperAfter(world: World, change: Change, name: AuthorityName): string | undefined {
   const staying = keepersOf(change, name);
   if (hostNames(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
@@ -249,20 +251,20 @@ export const holdingInWords = ({ host, path, archive, certificate }: Holding): s
 /** Different authorities under one name; one sentence, with what was found where. */
 export function doubledAuthorities({ name, held }: Custody): string[] {
   const whole = held.filter(hasCertificateAndKey);
-  const others = whole.filter((one) => !hasSameCertificate(one.certificate, whole[0]?.certificate ?? []));
+  const others = whole.filter((holding) => !hasSameCertificate(holding.certificate, whole[0]?.certificate ?? []));
   return others.length === 0
     ? []
     : [`${authorityDetails[name].what} is not one but several: ${whole.map(holdingInWords).join("; ")}`];
 }
 
-/** What nothing mends by itself: a recorded holder that lost it, authorities that are doubled. */
+/** Drift that no update mends: the recorded holder has lost the authority, or there are several. */
 export function authorityNotes(world: World, change: Change, recorded: unknown): string[] {
   const before = (recorded ?? {}) as Readonly<Partial<Record<AuthorityName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
     const custody = custodyOf(world, { ...change, leaves: {} }, name);
     const host = before[name] ?? "";
     const isAsked = host in keepersOf(change, name) && isReachable(world.hosts[host]);
-    const isLost = isAsked && !custody.held.some((one) => one.host === host && hasCertificateAndKey(one));
+    const isLost = isAsked && !custody.held.some((holding) => holding.host === host && hasCertificateAndKey(holding));
     const now = custody.holder === undefined ? "no declared master has it" : `it is on ${custody.holder.host} now`;
     return [
       ...(isLost ? [`${host} held ${authorityDetails[name].what} and has it no more: ${now}`] : []),

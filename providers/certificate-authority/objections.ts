@@ -1,4 +1,4 @@
-/** Pure: what speaks against the hand-over of a certificate authority, one refusal each, with what was found where. */
+/** The reasons to refuse the hand-over of a certificate authority. */
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { Refusal, withoutDoubles } from "../text/refusal.ts";
@@ -26,10 +26,10 @@ export function refuseHandOver(world: World, change: Change, custody: Custody): 
     ),
     ...refuseDistrusted(world, change, custody),
     ...leaving
-      .filter((one) => hasCertificateAndKey(one) && serialNumberOf(one) === undefined)
-      .map((one) => refuseSerial(custody, one)),
+      .filter((holding) => hasCertificateAndKey(holding) && serialNumberOf(holding) === undefined)
+      .map((holding) => refuseSerial(custody, holding)),
     ...(custody.holder === undefined
-      ? leaving.filter((one) => !hasCertificateAndKey(one)).map((one) => refuseTorn(custody, one))
+      ? leaving.filter((holding) => !hasCertificateAndKey(holding)).map((holding) => refuseTorn(custody, holding))
       : []),
     ...custody.handOvers.flatMap(({ source, target }) => [
       ...(isDigest(source) ? [] : [refuseUncopied(custody, source)]),
@@ -51,12 +51,12 @@ export function refuseDistrusted(world: World, change: Change, { name, held, hol
   const { what, trust } = authorityDetails[name];
   const all = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);
   const distinct = all.filter(
-    (one, n) => !all.slice(0, n).some((other) => hasSameCertificate(one.certificate, other.certificate)),
+    (holding, n) => !all.slice(0, n).some((other) => hasSameCertificate(holding.certificate, other.certificate)),
   );
-  return distinct.flatMap((one) => {
+  return distinct.flatMap((holding) => {
     const who = Object.keys(keepersOf(change, name)).flatMap((host) => {
       const facts = world.hosts[host];
-      if (!isReachable(facts) || hasSameCertificate(one.certificate, facts.trust[name])) return [];
+      if (!isReachable(facts) || hasSameCertificate(holding.certificate, facts.trust[name])) return [];
       return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "not there"})`];
     });
     return who.length === 0
@@ -64,8 +64,8 @@ export function refuseDistrusted(world: World, change: Change, { name, held, hol
       : [
           new Refusal(
             "authority-distrusted",
-            `${what} is not the cluster's: found ${holdingInWords(one)}; ${trust} is another on ${who.join(", ")}; move away what is not the cluster's`,
-            { about: holdingInWords(one) },
+            `${what} is not the cluster's: found ${holdingInWords(holding)}; ${trust} is another on ${who.join(", ")}; move away what is not the cluster's`,
+            { about: holdingInWords(holding) },
           ),
         ];
   });
@@ -83,23 +83,23 @@ const refuseSerial = ({ name }: Custody, { host, path, serial }: Holding): Refus
     { about: `${host} ${path}` },
   );
 
-const refuseTorn = ({ name }: Custody, one: Holding): Refusal =>
+const refuseTorn = ({ name }: Custody, holding: Holding): Refusal =>
   new Refusal(
     "authority-torn",
-    `${one.host} leaves and holds ${authorityDetails[name].what} without its ${one.key ? "ca.crt" : "ca.key"} (${holdingInWords(one)}), and no other master holds it: put it back from a backup first`,
-    { about: holdingInWords(one) },
+    `${holding.host} leaves and holds ${authorityDetails[name].what} without its ${holding.key ? "ca.crt" : "ca.key"} (${holdingInWords(holding)}), and no other master holds it: put it back from a backup first`,
+    { about: holdingInWords(holding) },
   );
 
-function refuseUncopied({ name }: Custody, one: Holding): Refusal {
+function refuseUncopied({ name }: Custody, holding: Holding): Refusal {
   const why =
-    one.digest === "links"
+    holding.digest === "links"
       ? "there are links or special files in it"
-      : one.digest === "large"
+      : holding.digest === "large"
         ? "it is larger than 64 MiB or has more than 5000 files"
         : "what it holds could not be read whole";
   return new Refusal(
     "authority-uncopied",
-    `${authorityDetails[name].what} cannot be handed over (${holdingInWords(one)}): ${why}; copy ${authorityDetails[name].copied} to the next master by hand, and run this again`,
-    { about: holdingInWords(one) },
+    `${authorityDetails[name].what} cannot be handed over (${holdingInWords(holding)}): ${why}; copy ${authorityDetails[name].copied} to the next master by hand, and run this again`,
+    { about: holdingInWords(holding) },
   );
 }

@@ -1,4 +1,4 @@
-/** CertificateAuthority: what a leaving holder has goes to the masters that stay. */
+/** Plans the hand-over of the authorities and signers that leaving hosts hold. */
 import type { ArchivedAuthority, AuthorityName } from "../archive/archived-authority.ts";
 import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
@@ -50,10 +50,10 @@ function planSigner(world: World, change: Change, folder: string): Step[] {
   const staying = order.filter((host) => hasRole(change.stays, host, "master"));
   const [target] = staying;
   if (target === undefined || staying.some(has)) return [];
-  const host = order.find((one) => one in change.leaves && has(one));
+  const host = order.find((name) => name in change.leaves && has(name));
   const archive = Object.keys(change.leaves)
-    .flatMap((one) => (isReachable(world.hosts[one]) ? [] : (world.archives?.[one] ?? [])))
-    .find((one) => one.signers?.includes(folder) === true && isReadableArchive(one, change));
+    .flatMap((name) => (isReachable(world.hosts[name]) ? [] : (world.archives?.[name] ?? [])))
+    .find((candidate) => candidate.signers?.includes(folder) === true && isReadableArchive(candidate, change));
   if (host === undefined && archive === undefined) return [];
   const source = host ?? `the archive ${archive?.archive ?? ""}`;
   return [
@@ -72,7 +72,7 @@ function planSigner(world: World, change: Change, folder: string): Step[] {
 function planHandOvers(world: World, change: Change, custody: Custody): Step[] {
   const reasons = refuseHandOver(world, change, custody);
   if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);
-  return custody.handOvers.map((one) => handOverStep(custody.name, one));
+  return custody.handOvers.map((transfer) => handOverStep(custody.name, transfer));
 }
 
 function handOverStep(authority: AuthorityName, { source, target, replaces }: HandOver): Step {

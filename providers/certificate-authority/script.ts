@@ -1,14 +1,14 @@
 /**
- * Pure: the scripts that hand a certificate authority over. On its source: what packs it. On its target: what unpacks it beside its
- * place, compares it with what was read, proves it by signing a throw-away certificate, and only then puts it in place; where that
- * says no, its last line on stderr says why, and everything is as it was. Keys stay in 0700 folders and out of every argument.
+ * The scripts of a hand-over. The source packs the authority; the target unpacks it beside its place, compares it,
+ * signs a throw-away certificate with it, and only then installs it. On failure nothing is changed, and the last line
+ * on stderr says why. Keys stay in 0700 folders and out of every argument.
  */
 import { tarAttributesShell } from "../archive/shell.ts";
 import { digestShell } from "../openshift/master/authority-shell.ts";
 import { sh } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
 
-/** Prints a tar archive of those of the names that are in the folder; hard links become files, because openshift-ansible links ca.crt into generated_certs. */
+/** Packs those of the names that exist. Hard links become files: openshift-ansible links ca.crt elsewhere. */
 export function packAuthority(folder: string, names: readonly string[]): string {
   return [
     sh`set -u; cd ${folder} || exit 1
@@ -25,7 +25,7 @@ done
 /** What comes by standard input: a tar archive, of which only `members` are unpacked. */
 export interface DeliveredArchive {
   readonly members: readonly string[];
-  /** Folder in the archive, without slashes around it, that holds `ca` and `generated_certs`, or ca.serial.txt; "." for its top. */
+  /** The archive's folder that holds the authority, without slashes around it; "." for the top. */
   readonly root: string;
   readonly gzip: boolean;
   /** See AuthorityFacts: what was read is what must arrive. */
@@ -35,17 +35,17 @@ export interface DeliveredArchive {
 }
 
 /**
- * Puts `ca` and `generated_certs` into a folder; prints the digest of what is there then. The one with the serial comes last: what a
- * kill leaves behind shows no serial or an older one, so that the next run does it again.
- * @param o.folder /etc/etcd; the ca.crt in it is what the cluster trusts
+ * Installs `generated_certs`, then `ca`, and prints their digest. The serial comes last, so that after a kill the next
+ * run sees none or an older one, and does it again.
+ * @param options.folder /etc/etcd; the ca.crt in it is what the cluster trusts
  */
-export function takeEtcdAuthority(o: DeliveredArchive & { folder: string }): string {
+export function takeEtcdAuthority(options: DeliveredArchive & { folder: string }): string {
   return [
-    prepareProof(o),
+    prepareProof(options),
     digestShell,
-    unpackArchive(o),
-    sh`new=$scratch/unpacked/${o.root}
-[ "$(tree "$new")" = ${o.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
+    unpackArchive(options),
+    sh`new=$scratch/unpacked/${options.root}
+[ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
     makeRequest,
     proveEtcdAuthority,
     sh`sync_all
@@ -59,17 +59,14 @@ printf 'digest %s\n' "$(tree "$folder")"`,
   ].join("\n");
 }
 
-/**
- * Puts ca.serial.txt into a folder, and prints its sha256 then.
- * @param o.folder /etc/origin/master, with the CA's ca.crt and ca.key
- */
-export function takeSerial(o: DeliveredArchive & { folder: string }): string {
+/** Installs ca.serial.txt in a folder that has the CA's ca.crt and ca.key, and prints its sha256. */
+export function takeSerial(options: DeliveredArchive & { folder: string }): string {
   return [
-    prepareProof(o),
+    prepareProof(options),
     digestShell,
-    unpackArchive(o),
-    sh`new=$scratch/unpacked/${o.root}/ca.serial.txt
-[ -f "$new" ] && [ "$(sum "$new")" = ${o.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
+    unpackArchive(options),
+    sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
+[ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
     makeRequest,
     proveOpenShiftSerial,
     sh`sync_all
@@ -81,12 +78,12 @@ printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
 }
 
 /** Puts a folder that is not there yet into another one. */
-export function takeFolder(o: Omit<DeliveredArchive, "digest"> & { folder: string; name: string }): string {
+export function takeFolder(options: Omit<DeliveredArchive, "digest"> & { folder: string; name: string }): string {
   return [
-    prepareScratch(o),
-    sh`new=$scratch/unpacked/${o.root}/${o.name}; place=$folder/${o.name}
+    prepareScratch(options),
+    sh`new=$scratch/unpacked/${options.root}/${options.name}; place=$folder/${options.name}
 die() { printf '%s; copy it to %s on this host by hand, and run this again\n' "$*" "$place" >&2; exit 1; }`,
-    unpackArchive(o),
+    unpackArchive(options),
     String.raw`[ -d "$new" ] || die "it is not in what arrived"
 sync_all
 [ -e "$place" ] || mv -T -- "$new" "$place" || die "it cannot be put into $folder"
@@ -95,19 +92,19 @@ sync_folder`,
 }
 
 /** What is needed to prove an authority. */
-const prepareProof = (o: Omit<DeliveredArchive, "digest"> & { folder: string }): string =>
+const prepareProof = (options: Omit<DeliveredArchive, "digest"> & { folder: string }): string =>
   [
-    prepareScratch(o),
+    prepareScratch(options),
     String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not there"
 [ -s "$folder/ca.crt" ] || die "$folder/ca.crt, which the cluster trusts, is not there"
 mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
   ].join("\n");
 
-/** A scratch folder of ours in the target's own, so that a rename is one; what a killed run has left there goes first. */
-function prepareScratch(o: Omit<DeliveredArchive, "digest"> & { folder: string }): string {
+/** Makes a scratch folder inside the target, so that moves are atomic; first removes those of killed runs. */
+function prepareScratch(options: Omit<DeliveredArchive, "digest"> & { folder: string }): string {
   return [
     sh`set -u; umask 077
-folder=${o.folder}; run=${o.run}; scratch=$folder/.openshift-masters-authority.${o.run}`,
+folder=${options.folder}; run=${options.run}; scratch=$folder/.openshift-masters-authority.${options.run}`,
     String.raw`die() { printf '%s\n' "$*" >&2; exit 1; }
 clean() { rm -rf -- "$folder"/.openshift-masters-authority.*; }
 [ -d "$folder" ] || die "$folder is not there"
@@ -124,14 +121,11 @@ keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
   ].join("\n");
 }
 
-/**
- * Symbolic links could lead out of the folder, now or later. Hard links cannot: tar takes their targets for names below where it unpacks;
- * those within what was unpacked are files like any other.
- */
-const unpackArchive = (o: Omit<DeliveredArchive, "digest">): string =>
+/** Refuses symbolic links, which could lead out of the folder. Hard links cannot: tar resolves them inside it. */
+const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
   [
     sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
-( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${o.gzip ? "-xzf" : "-xf"} - ${o.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "the archive cannot be unpacked"; }`,
+( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${options.gzip ? "-xzf" : "-xf"} - ${options.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "the archive cannot be unpacked"; }`,
     String.raw`odd=$(find "$scratch/unpacked" -mindepth 1 ! -type f ! -type d -print | head -n 1)
 [ -z "$odd" ] || die "the archive holds something that is no file and no folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
   ].join("\n");

@@ -1,4 +1,4 @@
-/** May a member go now? What preview saw may be minutes old, and a removal before this one has changed it. */
+/** Judges a member's removal anew: the preview may be minutes old, and earlier removals have changed the facts. */
 import type { StepContext } from "../change/apply-context.ts";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { ObservedMember } from "../openshift/etcd/quorum.ts";
@@ -6,7 +6,7 @@ import { isReachable } from "../openshift/host/facts.ts";
 import type { Refusal } from "../text/refusal.ts";
 import { etcdRefusals } from "./health.ts";
 
-/** Seconds that what may pass is waited for: etcd says `unhealthy cluster` for about 5 s after any restart. */
+/** Seconds to wait for a passing fault: etcd says `unhealthy cluster` for about 5 s after any restart. */
 export const etcdPatience = 90;
 
 /** 1, 2, 4, 8, 16, 16 … seconds between two tries. */
@@ -23,17 +23,20 @@ export interface RemovalJudgement {
 }
 
 /** Looks at everything anew. */
-export async function judgeRemovalNow({ session, change: asked }: StepContext, of: string): Promise<RemovalJudgement> {
+export async function judgeRemovalNow(
+  { session, change: wanted }: StepContext,
+  leaving: string,
+): Promise<RemovalJudgement> {
   session.forget();
-  const { world, change } = await session.look(asked, new Set(), ["survey"]);
+  const { world, change } = await session.look(wanted, new Set(), ["survey"]);
   const view = stayingEtcd(world, change);
   const members = view === undefined ? [] : observedMembers(world, change, view.etcd);
   const alarms = Object.values(world.hosts).flatMap((facts) => (isReachable(facts) ? (facts.etcd?.alarms ?? []) : []));
   return {
-    // the plan's order was the best one then: with a member that has died since, another may be
-    refusals: etcdRefusals(world, change, [of]),
+    // the plan's order is judged too: if a member has died since, another order may be safer
+    refusals: etcdRefusals(world, change, [leaving]),
     lasting: alarms.length > 0,
     members,
-    reachable: isReachable(world.hosts[of]),
+    reachable: isReachable(world.hosts[leaving]),
   };
 }

@@ -1,4 +1,4 @@
-/** etcd's leadership off a member that leaves. */
+/** Moves etcd's leadership away from a member that leaves. */
 import { type StepContext, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { isNotOffered, reasonIn } from "../openshift/etcd/answers.ts";
@@ -20,7 +20,7 @@ import {
 /** Seconds until the others must have another leader. */
 const electionTime = 60;
 
-/** To a healthy survivor; where there is no `move-leader` after all, the etcd that leads is stopped gracefully. */
+/** Hands over to a healthy staying member; if `move-leader` is missing after all, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
   handOverLeadership(context, step.host, step.member, step.to);
 
@@ -41,8 +41,8 @@ export async function handOverLeadership(context: StepContext, host: string, mem
       const heir = chooseNextLeader(views, to);
       if (leader === undefined || heir === undefined) return { seen: describeLeaders(views) };
       await permitChange(context);
-      const said = await requestLeaderMove(context, host, heir);
-      if (!isNotOffered(said)) return { seen: `${describeLeaders(views)}; ${reasonIn(said)}` };
+      const output = await requestLeaderMove(context, host, heir);
+      if (!isNotOffered(output)) return { seen: `${describeLeaders(views)}; ${reasonIn(output)}` };
       // stopping the leader costs a vote: with too few others, the removal itself ends its leadership
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.say("move-leader is not offered there: stopping the leaving etcd gracefully instead");
@@ -53,17 +53,17 @@ export async function handOverLeadership(context: StepContext, host: string, mem
   );
 }
 
-/** Seconds until an etcd that is told to end leads no more: it gives its clients 10, and the kubelet kills it after 30. */
+/** Seconds until a stopping etcd no longer leads: it gives its clients 10, and the kubelet kills it after 30. */
 const gracefulEndTime = 40;
 
 /**
- * An etcd that is told to end closes its port at once, and leads on until its clients have gone. Removed meanwhile it hands nothing over, and the others have no leader for
- * seconds. So that is waited for; one that leads for longer does not end, and loses its leadership by its removal.
+ * A stopping etcd closes its port at once, and leads on until its clients have gone. Removing it meanwhile leaves the
+ * others without a leader for seconds, so this waits. If it leads for longer, its removal ends its leadership.
  */
 export const waitForHandover = (context: StepContext, member: string): Promise<void> =>
   waitForOtherLeader(context, member, Date.now() + gracefulEndTime * 1000);
 
-/** @param end when it is waited for no longer; without it, that is a failure after `election` */
+/** @param end when to give up without an error; otherwise the wait fails after `electionTime` */
 async function waitForOtherLeader(context: StepContext, member: string, end = Infinity): Promise<void> {
   await waitForAnswer(context, `another member than ${member} leads etcd`, electionTime, async () => {
     const { leader, seen } = await askWhoLeads(context);
@@ -90,7 +90,7 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
 }
 
 /**
- * The etcd pod of a leaving member off before its removal (etcd 3.2 hands leadership over when it stops), until the others have another leader.
+ * Stops the leaving leader's pod, which makes etcd 3.2 hand over, and waits for another leader.
  * @throws Refusal when the others are too few or too ill for that
  */
 export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
@@ -101,18 +101,18 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     `the etcd pod of ${host} may be stopped`,
     etcdPatience,
     async () => {
-      const { refusals: found, lasting, members } = await judgeRemovalNow(context, host);
+      const { refusals: current, lasting, members } = await judgeRemovalNow(context, host);
       const others = quorumState(members.filter(({ id }) => id !== member)).healthy;
       const { members: voters, quorum: needed } = quorumState(members);
       const all =
-        found.length === 0 && others < needed
+        current.length === 0 && others < needed
           ? [
               new Refusal(
                 "quorum-lost",
                 `without it ${others} of ${voters} members are healthy, and a quorum needs ${needed}`,
               ),
             ]
-          : found;
+          : current;
       return all.length === 0 || lasting || Date.now() >= end ? { done: all } : { seen: refusalTexts(all).join("; ") };
     },
     growingPause,

@@ -1,4 +1,4 @@
-/** What the hosts of etcd say of it, asked anew; and whether they agree. */
+/** Asks the hosts of etcd for their current view of it. */
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import { jsonListIn, parseEndpointStatus } from "../openshift/etcd/answers.ts";
 import { etcdQuestions, etcdShell } from "../openshift/etcd/shell.ts";
@@ -25,8 +25,8 @@ ${etcdQuestions}`);
 /** A host's own member. Never throws. */
 export async function askMember(context: StepContext, host: string): Promise<MemberView> {
   const remote = hostOfChange(context, host);
-  const asked = { what: "asking etcd", deadline: 60 };
-  const facts = await askHost(remote, memberViewScript(remote.address), asked, masterFacts);
+  const options = { what: "asking etcd", deadline: 60 };
+  const facts = await askHost(remote, memberViewScript(remote.address), options, masterFacts);
   return isReachable(facts)
     ? { host, etcd: facts.etcd, seen: facts.etcdSeen }
     : { host, etcd: undefined, seen: facts.unreachable };
@@ -35,7 +35,7 @@ export async function askMember(context: StepContext, host: string): Promise<Mem
 export const askStayingMembers = (context: StepContext): Promise<MemberView[]> =>
   Promise.all(Object.keys(withRole(context.change.stays, "etcd")).map((host) => askMember(context, host)));
 
-/** The ids of all members by the first master that stays and answers, `first` before the others; undefined when none does. */
+/** All member ids, from `first` or else the next staying host that answers; undefined if none does. */
 export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
   const others = Object.keys(withRole(context.change.stays, "etcd")).filter((host) => host !== first);
   for (const host of [first, ...others]) {
@@ -63,24 +63,29 @@ export const describeLeaders = (views: readonly MemberView[]): string =>
 /** No leader, as etcd's status has it. */
 export const noLeader = "0";
 
-/** The leader that every host of etcd names, or `none`. The status alone is asked for: every other answer waits for a leader, where there is none. */
+/** The leader that all hosts of etcd name, or `noLeader`. Asks for the status only: all else waits for a leader. */
 export async function askWhoLeads(context: StepContext): Promise<{ leader: string; seen: string }> {
-  const asked = { what: "asking who leads etcd", deadline: 30 };
+  const options = { what: "asking who leads etcd", deadline: 30 };
   const answers = Object.keys(withRole(context.change.stays, "etcd")).map(async (host) => {
     const remote = hostOfChange(context, host);
-    const said = await askHost(remote, `${etcdShell(remote.address)}\ne3 endpoint status -w json`, asked, (stdout) => ({
-      leader: unlessRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
-    }));
-    return "leader" in said
-      ? { leader: said.leader, seen: `${host}: leader ${said.leader}` }
-      : { leader: noLeader, seen: `${host}: ${said.unreachable}` };
+    const answer = await askHost(
+      remote,
+      `${etcdShell(remote.address)}\ne3 endpoint status -w json`,
+      options,
+      (stdout) => ({
+        leader: unlessRefused(() => parseEndpointStatus(jsonListIn(stdout)))?.[0]?.leaderId ?? noLeader,
+      }),
+    );
+    return "leader" in answer
+      ? { leader: answer.leader, seen: `${host}: leader ${answer.leader}` }
+      : { leader: noLeader, seen: `${host}: ${answer.unreachable}` };
   });
   const all = await Promise.all(answers);
   const [first = noLeader, ...others] = new Set(all.map(({ leader }) => leader));
   return { leader: others.length === 0 ? first : noLeader, seen: all.map(({ seen }) => seen).join("; ") };
 }
 
-/** Runs etcdctl (v3) on a master against its own member; the exit status is told, not judged: `master-exec` has none that means anything. */
+/** Runs etcdctl (v3) against a host's own member. The exit status is ignored: `master-exec` loses it. */
 export async function runEtcdctl(
   context: StepContext,
   host: string,

@@ -22,12 +22,12 @@ import {
 
 type RemoveMemberStep = Step<"remove-member">;
 
-/** Answers that need not be the last word. Whatever was answered, only the list tells what became of it. */
+/** Answers after which another try may succeed. Only the member list tells whether a removal happened. */
 const passingAnswers =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
 
 /**
- * Removes a member by id through a survivor. Everything is looked at and judged anew before each try; an answer that was lost is read back, never repeated blindly.
+ * Removes a member by id through a staying one. Each try is judged on fresh facts; a lost answer is read back.
  * @throws Refusal naming what was seen, when it may not be removed now
  */
 export async function removeMember(context: StepContext, step: RemoveMemberStep): Promise<void> {
@@ -49,25 +49,25 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
         return judged.lasting || Date.now() >= end
           ? { done: judged.refusals }
           : { seen: refusalTexts(judged.refusals).join("; ") };
-      const own = judged.members.find(({ id }) => id === step.member);
-      if (own?.leader === true && !own.healthy && !waited) {
+      const member = judged.members.find(({ id }) => id === step.member);
+      if (member?.leader === true && !member.healthy && !waited) {
         waited = true;
         await waitForHandover(context, step.member);
         return { seen: "it led, and did not serve any more" };
       }
       // an election since the plan was made may have made it the leader
-      if (own?.leader === true && own.healthy && judged.reachable && !askedToStepAside) {
+      if (member?.leader === true && member.healthy && judged.reachable && !askedToStepAside) {
         askedToStepAside = true;
         await handOverLeadership(context, step.of, step.member);
         return { seen: "it led, and was asked to hand over" };
       }
       await permitChange(context);
-      const said = await requestRemoval(context, step);
+      const output = await requestRemoval(context, step);
       const after = await listMemberIds(context, step.host);
       if (after?.includes(step.member) === false) return { done: [] };
-      if (!passingAnswers.test(said))
-        throw new Error(`etcd on ${step.host} did not remove member ${step.member}: ${said}`);
-      return { seen: said };
+      if (!passingAnswers.test(output))
+        throw new Error(`etcd on ${step.host} did not remove member ${step.member}: ${output}`);
+      return { seen: output };
     },
     growingPause,
   );
@@ -83,8 +83,8 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
 /** What etcdctl said; of a lost answer, that it was lost. */
 async function requestRemoval(context: StepContext, { host, member }: RemoveMemberStep): Promise<string> {
   try {
-    const said = await runEtcdctl(context, host, ["member", "remove", member], `removing etcd member ${member}`);
-    return escapeControls(said.slice(0, 400));
+    const output = await runEtcdctl(context, host, ["member", "remove", member], `removing etcd member ${member}`);
+    return escapeControls(output.slice(0, 400));
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
     context.say(`the answer to the removal was lost (${error.message}); reading the list back`);
@@ -92,7 +92,7 @@ async function requestRemoval(context: StepContext, { host, member }: RemoveMemb
   }
 }
 
-/** Every survivor lists exactly the rest, is healthy, and names the same leader among them, on two looks at least two seconds apart. */
+/** Waits until every staying member is healthy, lists exactly `rest` and names one leader: twice, 2 s apart. */
 async function waitUntilSettled(context: StepContext, rest: readonly string[]): Promise<void> {
   let good = 0;
   await waitForAnswer(

@@ -1,4 +1,4 @@
-/** What speaks against the removal of a member besides the arithmetic: differing data, certificates that end, members that do not answer. */
+/** Reasons besides the quorum against removing a member: differing data, expiring certificates, silent members. */
 import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../change/judgement.ts";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
@@ -11,12 +11,12 @@ import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-/** Days that a certificate of a member that stays must be good for; and those from which on its end is told. */
+/** A staying host's certificate is refused with fewer than `leastDays` left, and noted with fewer than `fewDays`. */
 const leastDays = 7;
 const fewDays = 30;
 const day = 86_400;
 
-/** Judged while a member is still to be removed; without one the ends of certificates are told all the same. */
+/** Refuses only while a member is still to be removed; expiring certificates are noted in any case. */
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
   const observed = view && orNothing(() => observedMembers(world, change, view.etcd));
@@ -98,16 +98,16 @@ function endingCertificates(
   hasMember: boolean,
 ): CertificateEnd[] {
   if (!isReachable<MasterFacts>(facts)) return [];
-  const { certificates: seen, openssl, identity } = facts;
+  const { certificates, openssl, identity } = facts;
   const unclear = (told: string): CertificateEnd => ({ told, host: name, path: "" });
   if (!openssl) return [unclear(`${name}: openssl is not there to tell when etcd's certificates end`)];
   if (identity.time === 0)
     return [unclear(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`)];
   const unknown = (hasMember ? etcdCertificatePaths : []).filter(
-    (path) => seen.find((one) => one.path === path)?.ends === undefined,
+    (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
   );
   return [
-    ...seen.flatMap(({ path, ends }) => {
+    ...certificates.flatMap(({ path, ends }) => {
       if (ends === undefined || ends - identity.time >= fewDays * day) return [];
       const left = ends - identity.time;
       const on = new Date(ends * 1000).toISOString().slice(0, 16);
@@ -135,7 +135,7 @@ function refuseDifferingData(survey: MemberSurvey): Refusal[] {
   ];
 }
 
-/** Of a member that stays, everything must be known; one that leaves may be dead. That a member is not healthy is told by others. */
+/** A staying member must answer the survey; a leaving one may be dead. Other checks report ill members. */
 const refuseSilentMembers = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
   Object.entries(survey.members)
     .filter(([name, { status }]) => status === undefined && hasRole(change.stays, name, "etcd"))

@@ -1,4 +1,4 @@
-/** Asks all members of etcd at once, through a master that stays: how far they are, and the hash of what they hold. Reads only. */
+/** Asks all members of etcd at once, through a staying host, for their revision and the hash of their data. */
 import type { LookAccess } from "../change/look-access.ts";
 import { membersToSurvey, membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
@@ -18,11 +18,11 @@ import type { RemoteHost } from "../remote/host/host.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { messageOf } from "../text/refusal.ts";
 
-/** Looks before anything is said to differ, and seconds between two of them. */
+/** Data counts as different only after so many looks. */
 const mostLooks = 3;
 const secondsBetweenLooks = 2;
 
-/** The part `survey` of the world, when a member is to be removed. Never throws: what could not be asked is `unknown`. */
+/** Reads `world.survey` when a member is to be removed. Never throws: what could not be asked is `unknown`. */
 export async function surveyMembers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   if (!Object.keys(change.leaves).some((name) => membersFitting(name, change, listed).length > 0)) return {};
@@ -61,7 +61,7 @@ export async function surveyThrough(
 
 async function surveyOnce(
   host: Pick<RemoteHost, "address" | "ask">,
-  asked: Readonly<Record<string, MemberAddress>>,
+  addresses: Readonly<Record<string, MemberAddress>>,
 ): Promise<Pick<MemberSurvey, "revision" | "members">> {
   const ask = async (
     members: Readonly<Record<string, MemberAddress>>,
@@ -71,7 +71,7 @@ async function surveyOnce(
     const urls = Object.values(members).map(({ url }) => url);
     return (await host.ask(surveyScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
   };
-  const members = withStatus(asked, await ask(asked, "asking all etcd members for their status"));
+  const members = withStatus(addresses, await ask(addresses, "asking all etcd members for their status"));
   const revision = commonRevision(members);
   const answering = Object.entries(members).filter(([, { status }]) => status !== undefined);
   if (revision === "" || answering.length === 0) return { revision: "", members };

@@ -1,4 +1,4 @@
-/** EtcdMembership: the removals, one after the other, and the survivors' etcd.conf. */
+/** Plans the removal of members, one after the other, and the edits of etcd.conf on the hosts that stay. */
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import {
   fileEditStep,
@@ -36,19 +36,19 @@ declare module "../change/step.ts" {
 /** Every host of etcd that stays must be well, and list the member no more. */
 export function unprovedRemoval({ member }: Step<"remove-member">, world: World, change: Change): string | undefined {
   const wrong = Object.keys(withRole(change.stays, "etcd")).flatMap((host) => {
-    const seen = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
+    const fault = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
       if (etcd === undefined) return etcdSeen;
       if (etcd.members.some(({ id }) => id === member)) return `its etcd still lists ${member}`;
       return etcd.healthy ? undefined : etcd.detail;
     });
-    return seen === undefined ? [] : [`${host}: ${seen}`];
+    return fault === undefined ? [] : [`${host}: ${fault}`];
   });
   return wrong.length === 0 ? undefined : wrong.join("; ");
 }
 
 /**
- * Member by member: leadership away, removal by id through a survivor, its etcd pod off (and its data set aside, if that is configured). Then the survivors'
- * ETCD_INITIAL_CLUSTER. A pod whose member an earlier run has removed goes off before anything else.
+ * For each member: leadership away, removal, its pod off, and its data aside if so configured. Then the staying hosts'
+ * ETCD_INITIAL_CLUSTER. A pod whose member an earlier run has removed goes off first.
  */
 export const planMembership: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
@@ -64,15 +64,15 @@ export const planMembership: Planner = (world, change) => {
   const done = Object.keys(withRole(change.leaves, "etcd")).filter(
     (host) => !removals.some(({ name }) => name === host),
   );
-  const each = removals.flatMap((one, n): Step[] => {
+  const each = removals.flatMap((removal, n): Step[] => {
     const gone = removals.slice(0, n).map(({ id }) => id);
     const present = observed.filter(({ id }) => !gone.includes(id));
-    const member = view.etcd.members.find(({ id }) => id === one.id);
-    const aside = planHandover(world, change, one.name, present);
+    const member = view.etcd.members.find(({ id }) => id === removal.id);
+    const aside = planHandover(world, change, removal.name, present);
     return [
       ...aside.steps,
-      removalStep(view.host, one, member, present.length - 1, aside.note),
-      ...planEtcdPodOff(world, change, one.name, aside.stopped),
+      removalStep(view.host, removal, member, present.length - 1, aside.note),
+      ...planEtcdPodOff(world, change, removal.name, aside.stopped),
     ];
   });
   return [
@@ -108,20 +108,20 @@ interface LeaderHandover {
   readonly note: string;
 }
 
-/** A leader that leaves hands its leadership over first, as its etcd is able to. `present` are the members right before its removal. */
+/** A leaving leader hands over first, in the way that its etcd can. `present`: the members before its removal. */
 function planHandover(world: World, change: Change, name: string, present: readonly ObservedMember[]): LeaderHandover {
   const nothing = { steps: [], stopped: false, note: "" };
-  const member = present.find((one) => one.name === name);
+  const member = present.find((candidate) => candidate.name === name);
   const facts = leavingMasterFacts(world, change, name);
   // one that does not run cannot be asked to hand over; its removal waits until another leads
   if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return nothing;
-  const to = present.find((one) => one.healthy && hasRole(change.stays, one.name, "etcd"));
+  const to = present.find((candidate) => candidate.healthy && hasRole(change.stays, candidate.name, "etcd"));
   const { etcdctl = "", status } = facts.etcd ?? {};
   const without = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
     ([, version]) => !hasMoveLeader(version),
   );
   if (without === undefined && to !== undefined) return { ...nothing, steps: [moveLeaderStep(name, member.id, to)] };
-  const others = quorumState(present.filter((one) => one !== member)).healthy;
+  const others = quorumState(present.filter((candidate) => candidate !== member)).healthy;
   if (others < quorumState(present).quorum) return { ...nothing, note: ", which ends its leadership" };
   return {
     steps: [stopLeaderStep(name, member.id, (without ?? ["etcd", "there"]).join(" "))],
@@ -133,7 +133,7 @@ function planHandover(world: World, change: Change, name: string, present: reado
 const runsEtcd = ({ pods, listeners }: { pods: readonly string[]; listeners: readonly { port: number }[] }): boolean =>
   pods.includes("etcd.yaml") || listeners.some(({ port }) => port === 2379);
 
-/** etcd and etcdctl have it since 3.3. A version that is not known may have it: it is tried, and then done without. */
+/** etcd and etcdctl have it since 3.3. With an unknown version it is tried. */
 export const hasMoveLeader = (version: string): boolean => {
   const [, major = "", minor = ""] = /^(\d+)\.(\d+)\./.exec(version) ?? [];
   return major === "" || Number(major) > 3 || (Number(major) === 3 && Number(minor) >= 3);
@@ -178,10 +178,10 @@ const planConfEdits = (world: World, change: Change): Step[] =>
   Object.keys(withRole(change.stays, "etcd")).flatMap((host): Step[] => {
     const file = stayingMasterFacts(world, host).files.etcdConf;
     if (file === undefined) throw new Unanswered(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
-    const found = fileWithoutLeaving(host, file, change, (text, name) => dropFromInitialCluster(text, name, change));
-    if (found === undefined) return [];
-    const title = `take ${found.names.join(", ")} out of ETCD_INITIAL_CLUSTER (etcd is not restarted)`;
-    return [fileEditStep(host, found.edit, title, found.names)];
+    const cleared = fileWithoutLeaving(host, file, change, (text, name) => dropFromInitialCluster(text, name, change));
+    if (cleared === undefined) return [];
+    const title = `take ${cleared.names.join(", ")} out of ETCD_INITIAL_CLUSTER (etcd is not restarted)`;
+    return [fileEditStep(host, cleared.edit, title, cleared.names)];
   });
 
 function dropFromInitialCluster(conf: string, name: string, change: Change): ReturnType<typeof dropMember> {

@@ -1,6 +1,6 @@
 /**
- * The members of etcd (vendor's 5.2.1.4): leadership off a leaving member, removal by id through a survivor, the proof that the rest is
- * healthy, then its static pod off and ETCD_INITIAL_CLUSTER of the survivors. Its data stays where it is. delete forgets.
+ * The members of etcd (vendor's 5.2.1.4). An update moves leadership off a leaving member, removes it by id, proves the
+ * rest healthy, disables its pod and edits the others' ETCD_INITIAL_CLUSTER. No data is deleted. delete forgets.
  */
 import { stayingEtcd, stayingMembers } from "../change/members.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";

@@ -6,7 +6,7 @@ import { Refusal } from "../text/refusal.ts";
 
 const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
-/** Twice the need, on every host that is backed up and here, where the copies of all of them go. */
+/** Asks for twice the room needed: on each host that is backed up, and here for the copies of all. */
 export const checkBackupRoom: PreflightCheck = (world, change) => {
   const { archive, directory } = change.settings.backup;
   const needs = hostNamesIn(allWithRole(change, "master", "etcd")).flatMap((name) => {
@@ -15,7 +15,7 @@ export const checkBackupRoom: PreflightCheck = (world, change) => {
     const data = facts.etcd?.status?.dbSize ?? 0;
     return [{ name, free: facts.freeForBackup, need: 2 * facts.backupNeed + 2 * data, files: facts.backupNeed, data }];
   });
-  const here = 2 * (needs.reduce((sum, one) => sum + one.files, 0) + Math.max(0, ...needs.map((one) => one.data)));
+  const here = 2 * (needs.reduce((sum, host) => sum + host.files, 0) + Math.max(0, ...needs.map((host) => host.data)));
   const { freeForArchive, keyFlaw } = world.local;
   return {
     refusals: [

@@ -1,4 +1,4 @@
-/** Pure: hosts that stay and are broken. Each is one cause: what follows from it is told with it, and by no other check. */
+/** Staying hosts that are broken. Each gets one refusal; other checks keep quiet about its consequences. */
 import { hostNamesIn, orNothing } from "../change/judgement.ts";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
@@ -29,14 +29,15 @@ export function brokenHosts(world: World, change: Change): BrokenHosts {
 /** The members as they would be with these repaired: what still speaks against a removal then has another cause. */
 export const asRepaired = (
   members: readonly ObservedMember[],
-  isTold: (member: ObservedMember) => boolean,
-): ObservedMember[] => members.map((member) => (isTold(member) ? { ...member, started: true, healthy: true } : member));
+  isReported: (member: ObservedMember) => boolean,
+): ObservedMember[] =>
+  members.map((member) => (isReported(member) ? { ...member, started: true, healthy: true } : member));
 
 const memberCountRisks = ["below-three-masters", "even-members"];
 
 /**
- * The other way out, as the end of a sentence that says "repair it": the broken masters may be retired themselves, if etcd has a quorum
- * for that. Empty where it has none, where etcd has hosts of its own, and before the cluster is adopted.
+ * Continues a sentence that says "repair it": the broken masters may be retired instead. Empty if the quorum does not
+ * allow that, if etcd has hosts of its own, and before the cluster is adopted.
  */
 export function orRetireInstead(world: World, change: Change, before: HostAddresses | undefined): string {
   const broken = brokenHosts(world, change);

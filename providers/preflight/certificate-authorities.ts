@@ -14,23 +14,20 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
 import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
 
-/**
- * What a leaving host holds can be handed over, or taken from an archive of it. Without an authority no node or member can ever
- * be added: its loss has a name of its own to acknowledge.
- */
+/** Without an authority no node or member can ever be added, so its loss is a risk to acknowledge. */
 export const checkAuthorities: PreflightCheck = (world, change) => {
-  const found = (["openshift", "etcd"] as const).map((name) => {
+  const judgements = (["openshift", "etcd"] as const).map((name) => {
     const custody = custodyOf(world, change, name);
     return {
       refusals: [...refuseHandOver(world, change, custody), ...refuseLostAuthority(world, change, custody)],
       notes: authorityCustodyNotes(world, change, custody),
     };
   });
-  const notes = found.flatMap((one) => one.notes);
+  const notes = judgements.flatMap((archive) => archive.notes);
   const left = notes.includes(newAuthorityNote)
     ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
     : [];
-  return { refusals: found.flatMap((one) => one.refusals), notes, left };
+  return { refusals: judgements.flatMap((archive) => archive.refusals), notes, left };
 };
 
 /** Nobody has it any more, and a host that might have had it cannot be asked. */
@@ -41,14 +38,14 @@ function refuseLostAuthority(world: World, change: Change, { name, held, holder 
   return hostNamesIn(change.leaves)
     .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
     .map((host) => {
-      const encrypted = (world.archives?.[host] ?? []).some((one) => one.stored !== undefined);
+      const encrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
       const isLocked = encrypted && change.settings.backup.identity === undefined;
-      const seen = isLocked
+      const remedy = isLocked
         ? `archives in ${folder(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
         : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${authorityLost}\``;
       return new Refusal(
         isLocked ? "archive-encrypted" : "authority-lost",
-        `${host} cannot be asked and no master that stays holds ${what}, without which no node or member can ever be added; ${seen}`,
+        `${host} cannot be asked and no master that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
         { about: `${host} ${name}`, risks: isLocked ? [] : [authorityLost] },
       );
     });

@@ -1,4 +1,4 @@
-/** What a drain of the leaving hosts would meet: bare pods, local data, the budgets that would block it, and Jobs that count what has ended. */
+/** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet, storage. */
 import { type Judgement, type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import {
@@ -17,9 +17,9 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-/** Nothing is judged of a Node without pods to move or to delete; a host that is gone is not drained, and its bare pods are lost all the same. */
+/** A host that is gone is not drained, but its bare pods are lost all the same. */
 export const checkDrains: PreflightCheck = (world, change) => {
-  const found = hostNamesIn(change.leaves).flatMap((name): Judgement[] => {
+  const judgements = hostNamesIn(change.leaves).flatMap((name): Judgement[] => {
     // a host that should answer and does not is refused already
     if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [];
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
@@ -31,24 +31,24 @@ export const checkDrains: PreflightCheck = (world, change) => {
     return [risks, judgeRehearsal(name, pods, world, change)];
   });
   return {
-    refusals: found.flatMap((one) => one.refusals),
-    passing: found.flatMap((one) => one.passing),
-    notes: found.flatMap((one) => one.notes),
-    routine: found.flatMap((one) => one.routine ?? []),
+    refusals: judgements.flatMap((part) => part.refusals),
+    passing: judgements.flatMap((part) => part.passing),
+    notes: judgements.flatMap((part) => part.notes),
+    routine: judgements.flatMap((part) => part.routine ?? []),
   };
 };
 
 function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
   const bare = moves.filter((pod) => pod.owner === "");
   const local = moves.filter((pod) => pod.localData);
-  const told = (some: readonly PodFacts[]) => some.map(namespacedName).join(", ");
+  const named = (some: readonly PodFacts[]) => some.map(namespacedName).join(", ");
   const [evicting, deleting] = [`evict-bare-pods:${name}`, `local-data:${name}`];
   return [
     ...(bare.length > 0 && !acknowledged.includes(evicting)
       ? [
           new Refusal(
             "bare-pods",
-            `${name} runs pods that nothing will start again elsewhere (${told(bare)}): move them or let them end, or acknowledge \`${evicting}\``,
+            `${name} runs pods that nothing will start again elsewhere (${named(bare)}): move them or let them end, or acknowledge \`${evicting}\``,
             { about: name, risks: [evicting] },
           ),
         ]
@@ -57,7 +57,7 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
       ? [
           new Refusal(
             "local-data",
-            `${name} runs pods with local data that a drain deletes (${told(local)}): save it or let them end, or acknowledge \`${deleting}\``,
+            `${name} runs pods with local data that a drain deletes (${named(local)}): save it or let them end, or acknowledge \`${deleting}\``,
             { about: name, risks: [deleting] },
           ),
         ]
@@ -65,7 +65,7 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
   ];
 }
 
-/** The drain tried on what was seen. What a budget does not allow now it may allow in a moment, when its pods have become ready. */
+/** Rehearses the drain. A budget's refusal may pass, once its pods have become ready. */
 function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): Judgement {
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${drainInWords(pods)}`;
@@ -145,20 +145,20 @@ function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, c
 
 /** `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; it leaves …`. */
 function drainInWords(pods: readonly PodFacts[]): string {
-  const told = (some: readonly PodFacts[]) => (some.length === 0 ? "" : ` (${firstFew(some.map(namespacedName))})`);
+  const named = (some: readonly PodFacts[]) => (some.length === 0 ? "" : ` (${firstFew(some.map(namespacedName))})`);
   const moving = pods.filter(isEvictable);
   const ended = pods.filter(isFinished);
   const deletes =
-    ended.length === 0 ? "" : ` and deletes ${ended.length} that ended${told(ended)}, with logs and local data`;
+    ended.length === 0 ? "" : ` and deletes ${ended.length} that ended${named(ended)}, with logs and local data`;
   const stays = pods.filter((pod) => pod.owner === "DaemonSet").length;
   const mirrored = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
-  return `moves ${countedPods(moving.length)}${told(moving)}${deletes}; it leaves ${countedPods(stays)} of daemon sets and ${countedPods(mirrored, "static pod")} where they are`;
+  return `moves ${countedPods(moving.length)}${named(moving)}${deletes}; it leaves ${countedPods(stays)} of daemon sets and ${countedPods(mirrored, "static pod")} where they are`;
 }
 
 const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>
   pods.some((pod) => pod.namespace === namespace && isEvictable(pod));
 
-const countedPods = (n: number, one = "pod"): string => `${n === 0 ? "no" : n} ${one}${n === 1 ? "" : "s"}`;
+const countedPods = (n: number, noun = "pod"): string => `${n === 0 ? "no" : n} ${noun}${n === 1 ? "" : "s"}`;
 
 const emptySelectorNote = ({ empty }: { empty: boolean }): string =>
   empty ? " (its selector is empty, which selects every pod of its namespace)" : "";
@@ -171,14 +171,12 @@ function budgetRemedy({ healthy, expected }: { healthy: number; expected: number
 /** What an earlier run has left behind, if it has. */
 function leftByEarlierRun(name: string, world: World, change: Change): string {
   const standing = nodeStanding(world, change, name);
-  // a load balancer of one's own command cannot tell
-  const isTouched = standing.unschedulable || standing.out.some((one) => one in world.balancers);
+  // the pool of a load balancer of the kind `command` cannot be read
+  const isTouched = standing.unschedulable || standing.out.some((balancer) => balancer in world.balancers);
   return isTouched ? `. Until then ${name} stays as it is: ${nodeStandingInWords(standing)}` : "";
 }
 
-/**
- * The node service is what ends a static pod when its manifest goes, and what tells the cluster that an evicted pod has ended. Without it the removal would stop half-way.
- */
+/** Only a running node service ends static pods and reports evictions: without it the run would stop half-way. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
   refusals: hostNamesIn(change.leaves).flatMap((name) => {
     const facts = world.hosts[name];
@@ -196,11 +194,13 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
   }),
 });
 
-/** Judged while the Node is there: afterwards it is done. */
+/**
+ * A leaving host takes its replicas of the cluster's storage along, unnoticed by a drain. Judged while its Node exists.
+ */
 export const checkStoredVolumes: PreflightCheck = (world, change) => {
   const { cluster, volumes = [] } = world;
   if (!isReachable(cluster)) return {};
-  const found = hostNamesIn(change.leaves).flatMap((name): Partial<Judgement>[] => {
+  const judgements = hostNamesIn(change.leaves).flatMap((name): Partial<Judgement>[] => {
     if (!cluster.nodes.some((node) => node.name === name) || isAcceptedGone(name, world, change)) return [];
     const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
     if ("unknown" in volumes)
@@ -218,7 +218,7 @@ export const checkStoredVolumes: PreflightCheck = (world, change) => {
     const here = volumes.filter(({ host }) => host === name);
     if (servers.length === 0 && here.length === 0) return [];
     const risk = `lost-replicas:${name}`;
-    const seen = [
+    const stored = [
       ...(servers.length > 0 ? [`it runs storage that no drain moves (${firstFew(servers.map(namespacedName))})`] : []),
       ...volumesInWords(
         "the only copy of",
@@ -230,13 +230,13 @@ export const checkStoredVolumes: PreflightCheck = (world, change) => {
       ),
     ].join(", ");
     return change.settings.acknowledge.includes(risk)
-      ? [{ notes: [`${name} takes its share of the cluster's storage with it: ${seen}`] }]
+      ? [{ notes: [`${name} takes its share of the cluster's storage with it: ${stored}`] }]
       : [
           {
             refusals: [
               new Refusal(
                 "replicas-stored",
-                `${name} stores data of the cluster: ${seen}. Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`${risk}\``,
+                `${name} stores data of the cluster: ${stored}. Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`${risk}\``,
                 { about: name, risks: [risk] },
               ),
             ],
@@ -244,9 +244,9 @@ export const checkStoredVolumes: PreflightCheck = (world, change) => {
         ];
   });
   return {
-    refusals: found.flatMap((one) => one.refusals ?? []),
-    passing: found.flatMap((one) => one.passing ?? []),
-    notes: found.flatMap((one) => one.notes ?? []),
+    refusals: judgements.flatMap((part) => part.refusals ?? []),
+    passing: judgements.flatMap((part) => part.passing ?? []),
+    notes: judgements.flatMap((part) => part.notes ?? []),
   };
 };
 

@@ -1,4 +1,4 @@
-/** Who the hosts were at the last `up`: the machine ids of masters and load balancers, the masters' etcd members and Nodes. */
+/** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
 import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, RememberedHost, RememberedHosts, World } from "../change/world.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
@@ -9,7 +9,7 @@ import { Refusal } from "../text/refusal.ts";
 
 export type { RememberedHosts, RememberedHost };
 
-/** Risks by which a host is accepted that is another than it was. */
+/** The risks that accept a host whose machine or member has changed. */
 export const changedRisk = { machine: "machine-changed", member: "member-changed" } as const;
 export type IdentityKind = keyof typeof changedRisk;
 
@@ -17,8 +17,8 @@ export type IdentityKind = keyof typeof changedRisk;
 export const changedRiskOf = (what: IdentityKind, name: string): string => `${changedRisk[what]}:${name}`;
 
 /**
- * Is what a host has become accepted? The plain name of the risk accepts it once: one that the last `up` had already says nothing of today. With the beginning of an id
- * behind it, it accepts that one only, for as long as it stands there.
+ * Is a host's new identity accepted? The risk's plain name accepts one change, and is spent by the next `up`. Followed
+ * by the start of an id, it accepts that id only, for good.
  * @param spent what was acknowledged at the last `up`
  */
 export function isChangeAccepted(
@@ -28,13 +28,15 @@ export function isChangeAccepted(
 ): boolean {
   const risk = changedRiskOf(what, name);
   if (settings.acknowledge.includes(risk) && !spent.includes(risk)) return true;
-  return settings.acknowledge.some((one) => one.startsWith(`${risk}:`) && is?.startsWith(one.slice(risk.length + 1)));
+  return settings.acknowledge.some(
+    (entry) => entry.startsWith(`${risk}:`) && is?.startsWith(entry.slice(risk.length + 1)),
+  );
 }
 
 /** Accepts that a load balancer is no longer declared, whatever its pools name. */
 export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
 
-/** Load balancers of earlier runs that nobody declares any more; one that has got another name is the same machine. */
+/** Load balancers of earlier runs that are no longer declared; a renamed one is known by its machine id. */
 export function undeclaredBalancers(world: World, change: Change, known: RememberedHosts): string[] {
   const { stays, leaves, retired = {}, settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
@@ -47,18 +49,18 @@ export function undeclaredBalancers(world: World, change: Change, known: Remembe
   );
 }
 
-/** Of a state's inputs; what is no such map is none. */
+/** Reads identities from a state's inputs; an invalid value counts as none. */
 export function identitiesInState(value: unknown): RememberedHosts {
   if (typeof value !== "object" || value === null) return {};
   return Object.fromEntries(
-    Object.entries(value as Record<string, unknown>).flatMap(([name, one]) => {
-      if (typeof one !== "object" || one === null) return [];
-      const { machine, member, node, left } = one as Record<string, unknown>;
+    Object.entries(value as Record<string, unknown>).flatMap(([name, identity]) => {
+      if (typeof identity !== "object" || identity === null) return [];
+      const { machine, member, node, left } = identity as Record<string, unknown>;
       return [[name, validIdentity({ machine, member, node, left })]];
     }),
   );
 }
-/** Of these, what is an id, or a time. */
+/** Keeps the fields that are well-formed. */
 const validIdentity = ({ machine, member, node, left }: Readonly<Record<string, unknown>>): RememberedHost => ({
   ...(isIdText(machine) && { machine }),
   ...(isIdText(member) && { member }),
@@ -68,7 +70,6 @@ const validIdentity = ({ machine, member, node, left }: Readonly<Record<string, 
 const isTimeText = (value: unknown): value is string => typeof value === "string" && /^\d{1,12}$/.test(value);
 const isIdText = (value: unknown): value is string => typeof value === "string" && /^[0-9a-f]{1,64}$/.test(value);
 
-/** As they show themselves now. */
 export function currentIdentities(world: World, change: Change): RememberedHosts {
   const hosts = allWithRole(change, "master", "etcd");
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
@@ -116,31 +117,31 @@ export interface LastUp {
 }
 
 /**
- * What is to be remembered: what was first seen, until another is acknowledged. A Node may be made anew at any time. Nobody is forgotten who cannot be asked, or has left;
- * who is declared again is a new host.
+ * The identities for the state: the first ones seen, until others are acknowledged; only a Node may change freely.
+ * Unreachable and retired hosts are kept; a master that is declared again starts anew.
  */
 export function identitiesToKeep(
   world: World,
   change: Change,
   { known, before, acknowledged }: LastUp,
 ): RememberedHosts {
-  const seen = currentIdentities(world, change);
+  const current = currentIdentities(world, change);
   const { acknowledge } = change.settings;
   const gone = undeclaredBalancers(world, change, known).filter((name) =>
     acknowledge.includes(forgottenBalancerRisk(name)),
   );
-  const names = Object.keys({ ...known, ...seen }).filter((name) => !gone.includes(name));
+  const names = Object.keys({ ...known, ...current }).filter((name) => !gone.includes(name));
   const now = masterTimeIn(world);
   const kept = names.map((name): [string, RememberedHost] => {
-    const is = seen[name] ?? {};
+    const is = current[name] ?? {};
     const was = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
-    const one = (what: IdentityKind) =>
+    const keptId = (what: IdentityKind) =>
       was[what] === undefined || isChangeAccepted(change, { what, name, is: is[what] }, acknowledged)
         ? (is[what] ?? was[what])
         : was[what];
     const node = name in change.leaves ? (was.node ?? is.node) : (is.node ?? was.node);
     const left = name in change.leaves ? (was.left ?? now) : was.left;
-    return [name, validIdentity({ machine: one("machine"), member: one("member"), node, left })];
+    return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node, left })];
   });
   return Object.fromEntries(kept);
 }
@@ -164,16 +165,17 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
   const address = canonicalAddress(change.leaves[name]?.address ?? name);
   return {
     members: membersFitting(name, change, list).map(({ id }) => id),
-    node: isReachable(cluster) ? cluster.nodes.find((one) => one.name === name) : undefined,
-    serves: isReachable(cluster) && cluster.endpoints.addresses.some((one) => canonicalAddress(one) === address),
+    node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
+    serves:
+      isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),
   };
 }
 
-/** Nobody could say what the cluster has: that is refused elsewhere, or waited for. */
+/** The cluster or etcd could not be asked; other checks refuse that, or wait. */
 export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
 
-/** How a machine id that was told differs from the known one; undefined: it does not. */
+/** How a machine id differs from the known one; undefined if it does not. */
 export const differingMachine = (id: string, known: string | undefined): string | undefined =>
   known !== undefined && /^[0-9a-f]+$/.test(id) && id !== known
     ? `its machine id is ${id}, and was ${known}`

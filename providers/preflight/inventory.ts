@@ -1,4 +1,4 @@
-/** The inventory: whether it is understood and has every declared master, what lies beside it, and what Ansible says of its edit. */
+/** The inventory must be understood and list every declared master. Files beside it give notes. */
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
 import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
@@ -16,10 +16,10 @@ import { Refusal, refusalTexts } from "../text/refusal.ts";
 
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
-  const found = isReachable(world.inventory)
+  const place = isReachable(world.inventory)
     ? inventoryPlace(world.inventory)
     : "the inventory that Ansible takes by default";
-  const where = `${host ?? "this machine"}: ${path ?? found}`;
+  const where = `${host ?? "this machine"}: ${path ?? place}`;
   if (!isReachable(world.inventory))
     return {
       refusals: [
@@ -42,14 +42,14 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
         }),
     );
   const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
-  const asked = ansibleNotes(world).map(there);
-  const routine = world.ansible !== undefined && "agrees" in world.ansible ? asked : [];
+  const ofAnsible = ansibleNotes(world).map(there);
+  const routine = world.ansible !== undefined && "agrees" in world.ansible ? ofAnsible : [];
   const notes = [
     ...[
       ...notesBesideInventory(world.inventory, world, change),
       ...(orNothing(() => hiddenHostNotes(texts.read(), change, before ?? {})) ?? []),
     ].map(there),
-    ...asked,
+    ...ofAnsible,
   ];
   return before === undefined
     ? { refusals: missing, notes, routine }
@@ -59,8 +59,9 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
 /** What lies beside the inventory and bears on the change. */
 function notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): string[] {
   const { notRead = [], named = [], unseen = [], through } = inventory;
-  const own = nobodyLeaves(change) ? [] : (orNothing(() => varsOfLeaving(inventory, change)) ?? []);
-  const isOwn = (path: string): boolean => own.some((one) => path === one || path.startsWith(`${one}/`));
+  const varsPaths = nobodyLeaves(change) ? [] : (orNothing(() => varsOfLeaving(inventory, change)) ?? []);
+  const isLeavingVars = (path: string): boolean =>
+    varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
   return [
     ...(through === undefined ? [] : [`the inventory is ${inventoryPlace(inventory)}, ${through}`]),
     ...(orNothing(() => strayNotes(inventory)) ?? []),
@@ -77,12 +78,12 @@ function notesBesideInventory(inventory: InventoryFacts, world: World, change: C
         `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`,
     ),
     ...(nobodyLeaves(change) ? [] : (orNothing(() => notesAfterEdit(inventory, world, change)) ?? [])),
-    ...(change.settings.inventory.moveHostVars ? [] : own).map(
+    ...(change.settings.inventory.moveHostVars ? [] : varsPaths).map(
       (path) =>
         `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`,
     ),
     ...named
-      .filter(({ path }) => !isOwn(path))
+      .filter(({ path }) => !isLeavingVars(path))
       .map(
         ({ path, lines }) =>
           `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`,
@@ -109,7 +110,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
     ([group, { hosts }]) => group !== "ungrouped" && hosts.length === 0 && (groups.get(group)?.hosts.length ?? 0) > 0,
   );
   const hosts = allWithRole(change, "master");
-  const told = hostNamesIn(change.leaves).flatMap((name) => {
+  const mentions = hostNamesIn(change.leaves).flatMap((name) => {
     const { whole } = hostPatterns(name, identityOf(name, change).addresses, hosts);
     return after.files.flatMap(({ path, text }) => {
       const lines = linesNaming(text, whole);
@@ -120,10 +121,10 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
           ];
     });
   });
-  return [...told, ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`)];
+  return [...mentions, ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`)];
 }
 
-/** Of hosts that leave now and that the inventory has under no name: they may be behind a template. */
+/** A leaving host that the inventory has under no name may be hidden behind a template. */
 function hiddenHostNotes(all: Inventories, change: Change, before: HostAddresses): string[] {
   const hidden = hostNamesIn(change.leaves).filter(
     (name) => name in before && namesInInventory(all, identityOf(name, change)).size === 0,

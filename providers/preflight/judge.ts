@@ -1,14 +1,7 @@
 /**
- * May the change be done? Everything is asked before anything is touched, and every refusal is told at once.
- * - always refused: a survivor that cannot be reached, is not ready or not a healthy member; an unknown or unstarted member; an alarm;
- *   several versions of etcd, differing data, a member that stays and is far behind or whose certificates end within a week; a load
- *   balancer or inventory that is not understood; masters added and removed at once; a certificate authority that can
- *   neither be handed over nor taken from an archive; clocks that are a minute apart; too little room for the backups;
- *   a manifest of etcd that leads to another host; a budget that would block the drain
- * - refused at adoption: a master that nobody declares, unless its retirement has begun
- * - told alone, since all else would be another host's: who leaves is somebody else by now (`departures.ts`), or answers for another host
- * - refused unless acknowledged by name: another machine or member than before of a host that stays, fewer than three masters, an even number, a leaving host that is gone, bare pods, local data, storage that runs on a leaving host, a pool of one server
- * Work that an interrupted run has already done is no reason to refuse.
+ * May the change be done? Every check runs before anything is touched, and all refusals are reported at once. The
+ * checks lie in files named after the sections of docs/refusals.md. A host that is not the one meant is reported alone,
+ * since any other refusal would be about the wrong host. Work that an interrupted run has done is never a reason.
  */
 import { type Judgement, type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
@@ -43,8 +36,8 @@ import { checkLeftovers, refuseAskingInVain } from "./who-still-asks-a-leaving-m
 
 /**
  * @param before the masters of the last `up`; undefined when the cluster is adopted
- * @param known who the hosts were then
- * @param acknowledged which risks were
+ * @param known the hosts' identities at that time
+ * @param acknowledged the risks that were acknowledged at that time
  */
 export function judgeChange(
   world: World,
@@ -57,7 +50,7 @@ export function judgeChange(
   if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
   const unknown = refuseUnknownAddresses(world, change);
   const wrong = [
-    // beside a slip in a line, what else was changed in the list
+    // a mistyped address is reported together with the other changes of the list
     ...(unknown.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
     ...unknown,
     ...refuseTakenFromDeclared(change),
@@ -97,24 +90,21 @@ export function judgeChange(
     checkWaitingRestarts,
     checkEarlyAcceptance,
   ];
-  const found = checks.map((check) => runCheck(check.name, () => check(world, change, before)));
-  found.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
-  const refusals = withoutDoubles(found.flatMap((one) => one.refusals ?? []));
-  const passing = withoutDoubles(found.flatMap((one) => one.passing ?? []));
+  const results = checks.map((check) => runCheck(check.name, () => check(world, change, before)));
+  results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
+  const refusals = withoutDoubles(results.flatMap((result) => result.refusals ?? []));
+  const passing = withoutDoubles(results.flatMap((result) => result.passing ?? []));
   const isPassing = isElectingLeader(world, change);
   return {
     refusals: isPassing ? [] : refusals,
     passing: isPassing ? [...refusals, ...passing] : passing,
-    notes: [...new Set(found.flatMap((one) => one.notes ?? []))],
-    routine: found.flatMap((one) => one.routine ?? []),
-    left: found.flatMap((one) => one.left ?? []),
+    notes: [...new Set(results.flatMap((result) => result.notes ?? []))],
+    routine: results.flatMap((result) => result.routine ?? []),
+    left: results.flatMap((result) => result.left ?? []),
   };
 }
 
-/**
- * A run that was killed may have switched off the leaving leader of etcd a moment ago. Until another one is elected the members commit nothing and the APIs are not ready:
- * whatever is seen then may follow from that.
- */
+/** A killed run may just have stopped etcd's leader. Until another is elected, any refusal may be due to that. */
 const isElectingLeader = (world: World, { stays, leaves }: Change): boolean =>
   hostNamesIn(leaves).some((name) => {
     const facts = world.hosts[name];

@@ -26,7 +26,7 @@ import { brokenHosts } from "./broken-hosts.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { api } = brokenHosts(world, change);
-  const found = typedEntries(world.balancers).map(([name, facts]) =>
+  const judgements = typedEntries(world.balancers).map(([name, facts]) =>
     isReachable(facts)
       ? judgeLoadBalancer(name, facts, change, api)
       : {
@@ -40,13 +40,13 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
         },
   );
   return {
-    refusals: found.flatMap((one) => one.refusals),
-    passing: found.flatMap((one) => one.passing),
-    notes: [...found.flatMap((one) => one.notes), ...commandPoolNotes(change)],
+    refusals: judgements.flatMap((entry) => entry.refusals),
+    passing: judgements.flatMap((entry) => entry.passing),
+    notes: [...judgements.flatMap((entry) => entry.notes), ...commandPoolNotes(change)],
   };
 };
 
-/** The pool that a command is told has the port of the masters' APIs: a wrong one would take all of them out. */
+/** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */
 export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }) => {
   const ports = new Set(
     hostNamesIn(withRole(stays, "master")).flatMap((name) => {
@@ -70,7 +70,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }
   };
 };
 
-/** MasterConfig takes a master that restarts out of every haproxy; others it cannot ask for that. */
+/** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
   nobodyLeaves(change)
     ? []
@@ -112,10 +112,10 @@ export function judgeLoadBalancer(
   );
   const linesOf = (hosts: readonly HostIdentity[]) =>
     hosts.flatMap((host) => orNothing(() => apiLines(facts.config, host)) ?? []);
-  const own = linesOf(identities);
+  const entries = linesOf(identities);
   const working = linesOf(identities.filter((host) => !broken.has(host.name)));
   const down = (facts.stats ?? []).filter(
-    (row) => /^DOWN/.test(row.status) && working.some((one) => isRowOf(row, one)),
+    (row) => /^DOWN/.test(row.status) && working.some((entry) => isRowOf(row, entry)),
   );
   const api = apiThroughBalancer(settings, facts);
   return {
@@ -147,7 +147,7 @@ export function judgeLoadBalancer(
             ),
           ]),
     ],
-    notes: [...maintainedServerNotes(name, facts, own), ...reloadNotes(name, facts)],
+    notes: [...maintainedServerNotes(name, facts, entries), ...reloadNotes(name, facts)],
   };
 }
 
@@ -159,15 +159,15 @@ function boundElsewhere({ config }: BalancerFacts, hosts: readonly HostIdentity[
 }
 
 /** A reload forgets what haproxy was told at run time; what the files disable stays out. */
-const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, own: readonly FileEntry[]): string[] =>
-  own
-    .filter((one) => !one.disabled && isMaintained(stats, one))
+const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entries: readonly FileEntry[]): string[] =>
+  entries
+    .filter((entry) => !entry.disabled && isMaintained(stats, entry))
     .map(
-      (one) =>
-        `${name}: ${one.server} of ${one.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${one.file} if it is to stay out`,
+      (entry) =>
+        `${name}: ${entry.server} of ${entry.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${entry.file} if it is to stay out`,
     );
 
-/** What cannot be promised there. */
+/** Warns where a reload cannot be proved by statistics, or may drop connections. */
 function reloadNotes(name: string, facts: BalancerFacts): string[] {
   // measured with 2.6; that older workers do it without `expose-fd listeners` could not be shown
   const says = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
@@ -217,7 +217,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
   });
 }
 
-/** The same change with all of these accepted: what else stands against it. */
+/** The change with all lone servers accepted, so that other checks find what else stands against it. */
 export const acceptingLoneServers = (world: World, change: Change): Change => ({
   ...change,
   settings: {
@@ -228,11 +228,11 @@ export const acceptingLoneServers = (world: World, change: Change): Change => ({
 
 /** Judged before anything changes: found at the restart, it would stop every run after the etcd member is gone. */
 export const checkLoneServers: PreflightCheck = (world, change) => {
-  const found = loneServersIn(world, change);
+  const servers = loneServersIn(world, change);
   const isAccepted = ({ risk }: { readonly risk: string }) => change.settings.acknowledge.includes(risk);
   return {
-    refusals: found
-      .filter((one) => !isAccepted(one))
+    refusals: servers
+      .filter((server) => !isAccepted(server))
       .map(
         ({ balancer, name, section, risk }) =>
           new Refusal(
@@ -241,7 +241,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
             { about: `${balancer} ${name} ${section}`, risks: [risk] },
           ),
       ),
-    notes: found
+    notes: servers
       .filter(isAccepted)
       .map(({ balancer, name, section }) => `${balancer}: ${section} answers nobody while the API of ${name} restarts`),
   };

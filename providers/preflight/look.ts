@@ -1,4 +1,4 @@
-/** Looks at masters that the cluster names and nobody declares, and at what earlier runs kept beside the load balancers' files. Reads only. */
+/** Looks at undeclared masters, and at the copies that earlier runs kept of the load balancers' files. */
 import type { LookAccess } from "../change/look-access.ts";
 import { type KeptFile, keptFacts, keptProbe, runThatKept } from "../change/undeclared-facts.ts";
 import type { Change, World } from "../change/world.ts";
@@ -20,14 +20,14 @@ export async function lookAtUndeclared(session: LookAccess, world: World, change
 }
 
 async function lookAtKeptFiles(session: LookAccess, world: World) {
-  const asked = Object.entries(session.settings.loadBalancers).flatMap(([name, entry]) => {
+  const balancers = Object.entries(session.settings.loadBalancers).flatMap(([name, entry]) => {
     const facts = world.balancers[name];
     return entry.kind === "haproxy" && isReachable<BalancerFacts>(facts) && facts.config.files.length > 0
       ? [{ name, address: entry.address, paths: facts.config.files.map(({ path }) => path) }]
       : [];
   });
   const question = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * largestFile };
-  const answers = asked.map(async ({ name, address, paths }) => {
+  const answers = balancers.map(async ({ name, address, paths }) => {
     const host = session.host(name, address);
     const kept = await askHost(host, keptProbe(paths), question, keptFacts);
     return [name, "unreachable" in kept ? [] : await addWhoLeft(host, kept)] as const;
@@ -38,13 +38,13 @@ async function lookAtKeptFiles(session: LookAccess, world: World) {
 /** Bytes of a run's lines in a load balancer's journal that are read. */
 const mostJournalBytes = 2 ** 20;
 
-/** With the hosts that left by the run that kept each copy: every run keeps one, and most have taken out somebody else, or nobody. */
+/** Adds to each copy the hosts that its run retired. */
 async function addWhoLeft(host: RemoteHost, kept: readonly KeptFile[]): Promise<KeptFile[]> {
   const runs = [...new Set(kept.flatMap((file) => runThatKept(file) ?? []))];
-  const asked = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * mostJournalBytes };
+  const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * mostJournalBytes };
   const left = new Map<string, readonly string[]>();
   for (const run of runs) {
-    const names = await askHost(host, readJournalScript(run, mostJournalBytes), asked, (stdout) =>
+    const names = await askHost(host, readJournalScript(run, mostJournalBytes), options, (stdout) =>
       stdout.split("\n").flatMap((line) => {
         const entry = readEntry(line);
         return entry?.run === run && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];

@@ -40,7 +40,7 @@ function skippedHandOver(world: World, change: Change, name: string): string {
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
     return archives
       .slice(0, 1)
-      .map((one) => ({ what: authorityDetails[authority].what, from: `${one.archive} of ${one.takenAt}` }));
+      .map((copy) => ({ what: authorityDetails[authority].what, from: `${copy.archive} of ${copy.takenAt}` }));
   });
   if (taken.length === 0) return "handing over what it holds of the certificate authorities";
   return `handing over the certificate authorities it holds (${taken.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
@@ -70,7 +70,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   return { notes: [note], routine: [note] };
 };
 
-/** With `restart: later` the APIs that stay go on with the old list of etcd's members: left to a person, and harmless as long as nothing answers at the old address. */
+/** With `restart: later` the APIs keep the old list of etcd's members: harmless while no etcd answers there. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const hosts = orNothing(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};

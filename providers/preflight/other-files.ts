@@ -17,7 +17,7 @@ export const checkNodes: PreflightCheck = (world) => ({
 /** Every edit is tried now, on what the hosts hold: what cannot be edited is refused before anything is touched. */
 export const checkEdits: PreflightCheck = (world, change) => {
   const accepting = acceptingLoneServers(world, change);
-  // what could not be asked, what the quorum says, and pools of one server are told above
+  // other checks report silent hosts, the quorum, and pools of one server
   return {
     refusals: clusterPlans(change)
       .flatMap((plan) => refusalsFrom(() => plan(world, accepting)))

@@ -1,4 +1,4 @@
-/** Who names the hosts that leave, before anything is changed: what the chain takes out, and what is left to the administrator. */
+/** What still names the leaving hosts: a kubeconfig that leads to one is refused, anything else gives a note. */
 import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable, typedEntries } from "../openshift/host/facts.ts";
@@ -9,7 +9,7 @@ import { firstOfList } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 
-/** Without it the run stops half-way, or a Node goes NotReady: in this order it is mended. */
+/** In the order of mending. Each of them would stop the run half-way, or turn a Node NotReady. */
 const harmByAsker: Readonly<Record<Asker, { readonly code: RefusalCode; readonly what: string }>> = {
   oc: {
     code: "oc-asks-leaving",
@@ -30,25 +30,25 @@ const refuseAskers = (all: readonly Finding[]): Refusal[] =>
     ).map((places) => new Refusal(code, `${what}: ${places}`, { about: places })),
   );
 
-/** The cluster cannot be asked, since `oc` leads to a master that is gone or switched off: whatever else could be said follows from that. */
+/** `oc` leads to a master that is off, so the cluster cannot be asked; any other refusal would follow from that. */
 export function refuseAskingInVain(world: World, change: Change): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
   const all = leftoverFindings(world, change);
   return all.some(({ asks }) => asks === "oc") ? refuseAskers(all) : [];
 }
 
-/** A host that is named too often does less harm than one that cannot be retired; but whoever asks it and nobody else loses the API with it. */
+/** A stale mention must not block a retirement, but a client that asks only the leaving master would lose the API. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || hostNamesIn(change.leaves).length === 0) return {};
   const all = leftoverFindings(world, change);
   const missed = unsearchedPlaces(world);
-  const found = hostNamesIn(change.leaves).map((leaving) =>
+  const reports = hostNamesIn(change.leaves).map((leaving) =>
     leavingHostInWords(
       leaving,
-      all.filter((one) => one.leaving === leaving),
+      all.filter((finding) => finding.leaving === leaving),
     ),
   );
-  const routine = found.flatMap(({ mended, left }) => [...mended, ...left]);
+  const routine = reports.flatMap(({ mended, left }) => [...mended, ...left]);
   return {
     refusals: refuseAskers(all),
     notes: [
@@ -64,9 +64,9 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
 function placesLeft(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
   return [...new Set(left.map(({ what }) => what))].map((what) => {
-    const some = left.filter((one) => one.what === what);
+    const some = left.filter((finding) => finding.what === what);
     const hosts = [...new Set(some.map(({ on }) => on))];
-    const lines = [...new Set(some.flatMap((one) => one.lines))].map(String);
+    const lines = [...new Set(some.flatMap((finding) => finding.lines))].map(String);
     const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
     const who = [...new Set(some.map(({ leaving }) => leaving))];
     return `${what} names ${firstOfList(who, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${firstOfList(lines, 3)})`}`;
@@ -76,9 +76,9 @@ function placesLeft(all: readonly Finding[]): string[] {
 function leavingHostInWords(leaving: string, some: readonly Finding[]): { mended: string[]; left: string[] } {
   const types = [...new Set(some.flatMap(({ outcome }) => (isLeftToPeople(outcome) ? [] : [outcome.fixedBy])))];
   const fixed = types.map((type) => {
-    const ones = some.filter(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === type);
-    const places = [...new Set(ones.map(({ what }) => what))].map((what) => {
-      const on = [...new Set(ones.filter((one) => one.what === what).map((one) => one.on))];
+    const mended = some.filter(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === type);
+    const places = [...new Set(mended.map(({ what }) => what))].map((what) => {
+      const on = [...new Set(mended.filter((finding) => finding.what === what).map((finding) => finding.on))];
       return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
     });
     return `${type} (${firstOfList(places, 4)})`;
@@ -88,6 +88,6 @@ function leavingHostInWords(leaving: string, some: readonly Finding[]): { mended
     left: findingsInWords(
       some.filter(({ outcome }) => isLeftToPeople(outcome)),
       (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""),
-    ).map((one) => `${leaving} is named in a place that is left to you: ${one}`),
+    ).map((place) => `${leaving} is named in a place that is left to you: ${place}`),
   };
 }

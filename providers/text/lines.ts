@@ -30,9 +30,7 @@ export function joinLines(lines: readonly TextLine[]): string {
   return lines.map((line) => line.body + line.eol).join("");
 }
 
-/**
- * Puts a line in front of index `at`. Only a file's last line may lack its end: a line that stops being the last gets one.
- */
+/** Puts a line in front of index `at`. A line that stops being the last gets a line end if it had none. */
 function insertLine(lines: readonly TextLine[], at: number, line: TextLine): TextLine[] {
   const result = [...lines.slice(0, at), line, ...lines.slice(at)];
   const eol = eolOf(lines);

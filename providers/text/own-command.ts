@@ -1,4 +1,4 @@
-/** The commands of this program as they work where a message is read: in a checkout, or where the package is installed. */
+/** Spells this program's commands for messages: as a checkout runs them, or as the installed package does. */
 
 /** A checkout runs its sources; a package has them compiled. */
 export const isCheckout = import.meta.filename.endsWith(".ts");

@@ -34,8 +34,8 @@ function shellWords(value: ShellValue): string {
 const controls = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /**
- * Text of a host made safe to show in a terminal: control characters become `\xNN`, bidi overrides `\uNNNN`. What begins like a colour tag of the engine, as in
- * the comment of a template, gets a space: a tag that it does not know ends `pulumi`.
+ * Makes a host's text safe for a terminal: control characters become `\xNN`, bidi overrides `\uNNNN`. The start of an
+ * engine's colour tag, which templates may contain, gets a space: an unknown tag crashes `pulumi`.
  * @param keepLayout keep newline and tab as they are
  */
 export function escapeControls(text: string, keepLayout = false): string {
@@ -62,6 +62,6 @@ export function lastLines(text: string, n: number): string[] {
     .map((l) => (l.length > lineLimit ? `${l.slice(0, lineLimit)}…` : l));
 }
 
-/** A path pattern of our own tables as an expression: `*` is anything but a slash, every other character is itself. */
+/** One of our own path patterns as a regular expression; `*` matches anything but a slash. */
 export const globExpression = (glob: string): RegExp =>
   new RegExp(`^${glob.replace(/[.+()|^$?{}[\]\\]/g, "\\$&").replaceAll("*", "[^/]*")}$`);

@@ -15,7 +15,7 @@ import { orRetireInstead } from "../broken-hosts.ts";
 import { membersToldOf } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
 
-/** No master that stays has anything of etcd, and no host is declared that has: nothing else can be told of it. */
+/** No staying master runs etcd, and no other host of etcd is declared: nothing else about etcd can be judged. */
 export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
   const facts = hostNamesIn(withRole(change.stays, "master")).map((name) => world.hosts[name]);
   if (isEtcdApart(change.stays) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
@@ -41,7 +41,7 @@ export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
 const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
   (isReachable(facts) && orNothing(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
 
-export const readinessInWords = ({ readiness: { asked, seen } }: MasterFacts): string => `${asked}: ${seen}`;
+export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 
 /** What is wrong with the member of a host that stays. */
 export function refuseIllMember(
@@ -54,8 +54,8 @@ export function refuseIllMember(
   if (!isReachable(facts)) return [];
   const { etcd, etcdSeen, files, readiness } = facts;
   const members = stayingEtcd(world, change)?.etcd.members;
-  // where no member answers, or this one has never started, that is told by itself
-  const isTold = members === undefined || membersFitting(name, change, members).some(({ started }) => !started);
+  // other refusals cover an etcd that is down, and a member that never started
+  const isReported = members === undefined || membersFitting(name, change, members).some(({ started }) => !started);
   const api =
     hasRole(change.stays, name, "master") && !readiness.ready
       ? `; its API is not ready either (${readinessInWords(facts)})`
@@ -68,7 +68,7 @@ export function refuseIllMember(
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
       : "";
   return [
-    ...(etcd?.healthy === true || isTold
+    ...(etcd?.healthy === true || isReported
       ? []
       : [
           new Refusal(
@@ -99,7 +99,7 @@ export const checkMembers: PreflightCheck = (world, change, before) => {
       membersFitting(name, change, list).map((member) => [member.id, name] as const),
     ),
   );
-  const told = membersToldOf(world, change, before);
+  const reported = membersToldOf(world, change, before);
   const differing = hostNamesIn(withRole(change.stays, "etcd")).filter((name) => {
     const facts = world.hosts[name];
     return (
@@ -118,7 +118,7 @@ export const checkMembers: PreflightCheck = (world, change, before) => {
   return {
     refusals: [
       ...list
-        .filter((member) => !known.has(member.id) && !told.has(member.id))
+        .filter((member) => !known.has(member.id) && !reported.has(member.id))
         .map(
           (member) =>
             new Refusal(
@@ -160,18 +160,18 @@ export const checkMembers: PreflightCheck = (world, change, before) => {
   };
 };
 
-/** One cause for all of them; of hosts that cannot be reached that is told. */
+/** One refusal for all silent members; unreachable hosts have their own. */
 function refuseSilentEtcd(world: World, change: Change): Refusal[] {
-  const seen = hostNamesIn(withRole(change.stays, "etcd")).flatMap((name) => {
+  const errors = hostNamesIn(withRole(change.stays, "etcd")).flatMap((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
   });
-  return seen.length === 0
+  return errors.length === 0
     ? []
     : [
         new Refusal(
           "etcd-down",
-          `no master that stays could say who the etcd members are, since no member answers there (${firstOfList(seen, 7)}): repair etcd first, or restore it as docs/restore.md says`,
+          `no master that stays could say who the etcd members are, since no member answers there (${firstOfList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`,
         ),
       ];
 }
@@ -181,7 +181,7 @@ const isDisabledMaster = (world: World, name: string): boolean => {
   return isReachable(facts) && isApiDisabled(facts);
 };
 
-/** Each member that a snapshot may be asked of: its manifest must not lead to another host. */
+/** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
   refusals: hostNamesIn(withRole(change.stays, "etcd")).flatMap((name) =>
     refusalsFrom(() => snapshotEndpoint(name, world, change)),

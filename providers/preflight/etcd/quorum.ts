@@ -33,15 +33,15 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     const notes = [toleranceInWords(quorumState(observed))];
     return { refusals: alarms, notes, routine: notes };
   }
-  const told = membersToldOf(world, change, before);
-  // of a host that stays, and of a member that nobody declares, other checks tell what is wrong
-  const isTold = ({ id, name }: ObservedMember): boolean =>
-    hasRole(change.stays, name, "etcd") || !(name in change.leaves || told.has(id));
+  const reported = membersToldOf(world, change, before);
+  // other checks report what is wrong with staying hosts and undeclared members
+  const isReported = ({ id, name }: ObservedMember): boolean =>
+    hasRole(change.stays, name, "etcd") || !(name in change.leaves || reported.has(id));
   const question = { leaving: hostNamesIn(change.leaves), acknowledge: change.settings.acknowledge };
   const now = quorumState(observed);
-  const decision = decideRemovals({ ...question, members: asRepaired(observed, isTold) });
+  const decision = decideRemovals({ ...question, members: asRepaired(observed, isReported) });
   const stay = quorumState(observed.filter((member) => !(member.name in change.leaves)));
-  // an interrupted removal has no leaver left to judge: the risk stays the same
+  // after an interrupted run the member may be gone already; the risk is the same
   const isJudged = decision.reasons.length > 0 || observed.some((member) => member.name in change.leaves);
   const left = [
     ...(isJudged || !hostNamesIn(change.leaves).some((name) => hadMember(world, change, name))
@@ -72,7 +72,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   };
 };
 
-/** One without a member never had one, where others have it for the masters. */
+/** Where etcd runs apart from the masters, a master without a trace of etcd never had a member. */
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
   return (
@@ -80,7 +80,7 @@ const hadMember = (world: World, change: Change, name: string): boolean => {
   );
 };
 
-/** Etcd on hosts of its own keeps its quorum; the masters are few all the same. */
+/** Too few masters are a risk even where etcd has hosts of its own. */
 const refuseFewMasters = ({ stays, settings }: Change): Refusal[] => {
   const masters = hostNamesIn(withRole(stays, "master")).length;
   return masters < 3 ? refuseUnaccepted("below-three-masters", masters, settings.acknowledge) : [];
@@ -102,9 +102,9 @@ const refuseUnaccepted = (
 
 /** What one removal does to the quorum, and how many more may fail. */
 function removalInWords({ name, id, before, after }: MemberRemoval): string {
-  const told = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
+  const inWords = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
     `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
-  return `etcd loses ${name} (${id}): ${told(before)} → ${told(after)}`;
+  return `etcd loses ${name} (${id}): ${inWords(before)} → ${inWords(after)}`;
 }
 
 /** `4→3: tolerates 1 failure, as before`. */

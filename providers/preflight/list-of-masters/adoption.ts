@@ -1,4 +1,4 @@
-/** What is declared must be what is there. */
+/** A newly declared master must work as one already: with a Node, an endpoint and its server lines. */
 import { type PreflightCheck, hostNamesIn, orNothing, trueUnlessRefused } from "../../change/judgement.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
@@ -10,9 +10,9 @@ import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 
-/** At adoption: what is declared is what is there. Later drift is the resources' own to tell. */
+/** Only new masters are checked; later drift is reported by the resources. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
-  // without an API nobody answers for the cluster, and that is told
+  // if no API is ready, another refusal says so
   const isSilent = hostNamesIn(withRole(change.stays, "master")).every((name) =>
     brokenHosts(world, change).api.has(name),
   );
@@ -83,12 +83,12 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   return { refusals: missing, passing: clusterGone, notes: counts };
 };
 
-/** Which Node was taken for which declared host, where the names differ: of those that are new, and of those that leave. */
+/** Notes the Node of each new or leaving master whose Node has another name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
-  const told = hostNamesIn(allWithRole(change, "master")).flatMap((name) => {
+  const pairs = hostNamesIn(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
     const isNews = !(name in before) || name in change.leaves;
     return node === name || !isNews ? [] : [`${name} is the Node ${escapeControls(node)}`];
   });
-  return { notes: told.length === 0 ? [] : [told.join(", ")] };
+  return { notes: pairs.length === 0 ? [] : [pairs.join(", ")] };
 };

@@ -1,4 +1,4 @@
-/** Changes of the list that are no retirement: a master is added while another leaves, gets another address, or is declared again. */
+/** Refused changes of the list: masters added and removed at once, a new address, a retired master's line put back. */
 import { type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import type { Change, World } from "../../change/world.ts";
@@ -36,10 +36,7 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   };
 };
 
-/**
- * @param retired all who left, as the state has them
- * @returns a refusal for each; whatever else could be said of such a host follows from it
- */
+/** A retired master's line does not make it a master again. Any other refusal would only follow from this one. */
 export function refuseDeclaredAgain(
   world: World,
   change: Change,
@@ -61,7 +58,7 @@ export function refuseDeclaredAgain(
   });
 }
 
-/** The cluster shows that it does without the host. @param hadMember where masters have members, that one tells; a Node may register itself again */
+/** Judged by the etcd member if the host had one, since a Node may register itself again. */
 function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const view = stayingEtcd(world, change);
   if (view === undefined || membersFitting(name, change, view.etcd.members).length > 0) return false;

@@ -1,9 +1,9 @@
 /**
- * Who leaves by this change, and who has left for good. A line that is missing, or a retirement that an earlier run began, is no proof that what stands at the old place is
- * still that master: machines, names and addresses are used again.
- * - what a declared host has, in whatever role, is never taken away for one that leaves
+ * Who leaves by this change, and who has left for good. Machines, names and addresses are used again, so neither a
+ * missing line nor a begun retirement proves that the host at the old address is still that master.
+ * - a declared host's name or address is never removed on behalf of a leaving one
  * - a master is known by its etcd member, its Node and its machine id, as the last `up` saw them
- * - of one that the cluster knows no more, only text is taken out, and only where a master stands
+ * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
 import type { Change, Foothold, World } from "../../change/world.ts";
@@ -35,9 +35,9 @@ export interface Departures {
   /** Hosts that are touched no more: name → why, for people. */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
-  /** Nodes that cannot be asked may still name who has left. */
+  /** Unreachable nodes may still name hosts that have left. */
   readonly isOpen: boolean;
-  /** Of those who have left, the ones for whom that is so. */
+  /** The retired hosts that such nodes may still name. */
   readonly open?: HostAddresses;
 }
 
@@ -49,14 +49,14 @@ type DepartureVerdict =
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-/**
- * @param change in which all of them leave that may: whose lines were deleted, and whose retirement was begun and not seen to be done
- */
+/** @param change has all candidates as leaving: deleted lines, and retirements that may be unfinished */
 export function judgeDepartures(world: World, change: Change, memory: LastUp): Departures {
   const { before = {} } = memory;
-  const found = Object.keys(change.leaves).map((name) => [name, judgeDeparture(name, world, change, memory)] as const);
+  const verdicts = Object.keys(change.leaves).map(
+    (name) => [name, judgeDeparture(name, world, change, memory)] as const,
+  );
   const of = <Is extends DepartureVerdict["is"]>(is: Is) =>
-    found.flatMap(([name, verdict]) =>
+    verdicts.flatMap(([name, verdict]) =>
       verdict.is === is ? [[name, verdict as Extract<DepartureVerdict, { is: Is }>] as const] : [],
     );
   const leaves = [...of("leaving"), ...of("named")].map(([name]) => name);
@@ -65,7 +65,7 @@ export function judgeDepartures(world: World, change: Change, memory: LastUp): D
     leaves: Object.fromEntries(typedEntries(addressesOf(change.leaves)).filter(([name]) => leaves.includes(name))),
     named: Object.fromEntries(of("named").map(([name, { at }]) => [name, at])),
     over: Object.fromEntries(of("over").map(([name, { why }]) => [name, why])),
-    refusals: refusals.length > 0 ? refusals : refuseOldState(found, world, change, before),
+    refusals: refusals.length > 0 ? refusals : refuseOldState(verdicts, world, change, before),
     isOpen: isFlannelUnfinished(world),
   };
 }
@@ -76,17 +76,17 @@ const isFlannelUnfinished = ({ hosts, nodes }: World): boolean =>
   Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
 
 /**
- * A master that the state lists has left without it: the state is older than that. Then a missing line may be one that was forgotten when the state was put back, and whoever
- * works is not retired for it.
+ * If a master of the state has left without this state's doing, the state is outdated. Another missing line may then
+ * just be forgotten, so no working master is retired for it.
  */
 function refuseOldState(
-  found: readonly (readonly [string, DepartureVerdict])[],
+  verdicts: readonly (readonly [string, DepartureVerdict])[],
   world: World,
   change: Change,
   before: HostAddresses,
 ): Refusal[] {
-  const gone = found.flatMap(([name, { is }]) => (name in before && is !== "leaving" ? [name] : []));
-  const whole = found.flatMap(([name, { is }]) => {
+  const gone = verdicts.flatMap(([name, { is }]) => (name in before && is !== "leaving" ? [name] : []));
+  const whole = verdicts.flatMap(([name, { is }]) => {
     const facts = world.hosts[name];
     return name in before && is === "leaving" && isReachable(facts) && facts.pods.includes("apiserver.yaml")
       ? [name]
@@ -119,7 +119,7 @@ function judgeDeparture(name: string, world: World, change: Change, memory: Last
     if (taker.role === "masters" && isNow && taker.name in (memory.before ?? {})) return { is: "leaving" };
     const now = taker.name === name ? "it" : `${taker.by} now belongs to ${taker.name}, which`;
     const why = `${name} has left, and ${now} is declared below openshift-masters:${taker.role}: nothing of that is touched`;
-    // a new master at the old place is known by what is not as it was
+    // a changed identity shows that a new master has taken the old place
     if (other !== undefined || !works || (taker.role === "masters" && !isNow)) return { is: "over", why };
     return {
       is: "refused",
@@ -148,7 +148,7 @@ function judgeDeparture(name: string, world: World, change: Change, memory: Last
     return { is: "over", why };
   }
   const at = footholdsOf(name, world, change);
-  // once it has left for good, it may be named by whatever came after it
+  // once it has left for good, a mention of its name may mean a successor
   return isNow || at.length > 0 || isInMemberLists(name, world, change) ? { is: "named", at } : { is: "over", why: "" };
 }
 
@@ -165,14 +165,15 @@ const isInMemberLists = (name: string, world: World, change: Change): boolean =>
 
 /** What is not as it was at the last `up`. */
 interface HostDifference {
-  /** The risks by which that is accepted of a host that stays; none: nobody has to. */
+  /** The risks that accept this for a staying host; empty if none is needed. */
   readonly risks: readonly IdentityKind[];
   readonly text: string;
 }
 
 /**
- * What shows that it is not the host of the last `up`; undefined: nothing does. A member's id is never given out twice: where its own one is left, its Node is its own too,
- * unless the kubelet of another machine has taken that over. A machine that only answers at its address is none of the cluster's then, and is not touched (`own-hosts.ts`).
+ * What shows that this is not the host of the last `up`. Member ids are never reused: while its member is there, the
+ * Node is its own too, unless another machine's kubelet has taken that over. A machine that merely answers at its
+ * address is then not part of the cluster, and is left alone (`foreign-machines.ts`).
  */
 function differenceFromLastUp(
   { members, node }: ClusterTrace,
@@ -194,7 +195,7 @@ function differenceFromLastUp(
   return { risks: [], text };
 }
 
-/** Of a host whose retirement was begun: a member that it did not have then is of a master that was set up since. */
+/** A member that the host did not have when its retirement began belongs to a master that was set up since. */
 const memberAddedSince = ({ members }: ClusterTrace, { member }: RememberedHost): HostDifference | undefined =>
   member === undefined && members.length > 0
     ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
@@ -202,16 +203,16 @@ const memberAddedSince = ({ members }: ClusterTrace, { member }: RememberedHost)
 
 const timeInWords = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
 
-/** The declared master that is its machine, under another name and address. */
+/** The declared master that runs on this machine, under another name and address. */
 function declaredOnMachine(world: World, { stays }: Change, machine: string | undefined): Successor | undefined {
-  const name = Object.keys(withRole(stays, "master")).find((one) => {
-    const facts = world.hosts[one];
+  const name = Object.keys(withRole(stays, "master")).find((master) => {
+    const facts = world.hosts[master];
     return machine !== undefined && isReachable(facts) && facts.identity.machineId === machine;
   });
   return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine ?? ""}` };
 }
 
-/** Whoever leaves, and has something of a declared host: that is not taken away, whoever asks for it. */
+/** Refuses a leaving host whose name or address belongs to a declared one. */
 export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
   Object.keys(change.leaves).flatMap((name) => {
     const taker = successorOf(name, change);
@@ -245,21 +246,23 @@ const refuseMoved = (name: string, taker: Successor): Refusal =>
 const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
   node ??
   (isReachable(cluster)
-    ? cluster.nodes.find((one) => canonicalAddress(one.address ?? "") === canonicalAddress(address))
+    ? cluster.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address))
     : undefined);
 
 function footholdsOf(name: string, world: World, change: Change): Foothold[] {
   const identity = identityOf(name, change);
-  const own = new Set([name, ...identity.addresses].map(canonicalAddress));
+  const words = new Set([name, ...identity.addresses].map(canonicalAddress));
   const isServer = undeclaredSightings(world, change, withRole(change.stays, "master")).some(
-    (one) => one.place === "server" && [one.name, one.address].some((word) => word !== undefined && own.has(word)),
+    (sighting) =>
+      sighting.place === "server" &&
+      [sighting.name, sighting.address].some((word) => word !== undefined && words.has(word)),
   );
   const isGroup = unlessRefused(() => {
     if (!isReachable(world.inventory)) return false;
     const all = world.inventory.texts.read();
     const names = namesInInventory(all, identity);
     return ["masters", "etcd", "nodes"].some((group) =>
-      (all.resolved.groups.get(group)?.hosts ?? []).some((one) => names.has(one)),
+      (all.resolved.groups.get(group)?.hosts ?? []).some((host) => names.has(host)),
     );
   });
   return [...(isServer ? (["server"] as const) : []), ...(isGroup === true ? (["group"] as const) : [])];

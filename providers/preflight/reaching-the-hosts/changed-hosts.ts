@@ -1,4 +1,4 @@
-/** Hosts that are others than they were at the last `up`, or that nobody declares any more; and what is accepted of hosts that stay, for the day on which they leave. */
+/** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
 import { type Judgement, type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { typedEntries } from "../../openshift/host/facts.ts";
@@ -19,19 +19,19 @@ import {
 const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
 
 /**
- * Another machine at a known address is refused whatever is to be done: nothing that is done there would be meant for it. Another member of a master is refused for a removal:
- * an administrator may have replaced it by hand, and removals count members. Both can be accepted of hosts that stay. For one that leaves there is no such word: what stands
- * there now would be struck in its place.
+ * An address that now belongs to another machine is always refused. A replaced etcd member is refused for a removal
+ * only. Both can be accepted for a staying host, never for a leaving one: its replacement would be retired instead.
  */
 export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
   const { known, before } = memory;
-  const seen = typedEntries(currentIdentities(world, change)).filter(([name]) => !isNewMaster(name, change, before));
-  const found = seen.flatMap(([name, is]) =>
+  const current = typedEntries(currentIdentities(world, change)).filter(([name]) => !isNewMaster(name, change, before));
+  const changed = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) =>
       judgeIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, memory),
     ),
   );
-  const told = (what: IdentityKind) => found.filter((one) => one.what === what).map(({ refusal }) => refusal);
+  const refusalsFor = (what: IdentityKind) =>
+    changed.filter((entry) => entry.what === what).map(({ refusal }) => refusal);
   const removes = hostNamesIn(change.leaves).length > 0;
   const forgotten = undeclaredBalancers(world, change, known).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
@@ -44,27 +44,27 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
         { about: name, risks: [forgottenBalancerRisk(name)] },
       ),
   );
-  // accepted, and so already: the next wrong host would pass
-  const needless = seen.flatMap(([name, is]) =>
+  // an acknowledgement that is left standing might let the next wrong host pass
+  const needless = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) => {
       const risk = changedRiskOf(what, name);
-      const accepting = change.settings.acknowledge.filter((one) => one === risk || one.startsWith(`${risk}:`));
+      const accepting = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
       return is[what] !== undefined && is[what] === known[name]?.[what]
-        ? accepting.map((one) => `\`${one}\` is acknowledged and needed no more: take it out of acknowledge`)
+        ? accepting.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
         : [];
     }),
   );
   return {
-    refusals: [...told("machine"), ...(removes ? [...told("member"), ...pools] : [])],
+    refusals: [...refusalsFor("machine"), ...(removes ? [...refusalsFor("member"), ...pools] : [])],
     passing: [],
-    notes: [...(removes ? [] : refusalTexts(told("member"))), ...needless],
+    notes: [...(removes ? [] : refusalTexts(refusalsFor("member"))), ...needless],
   };
 }
 
 /** Risks of one host's removal. */
 const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
-/** Of a host that stays they accept nothing today, and would accept it unasked when it leaves. */
+/** Such a risk does nothing for a staying host today, and would pass unnoticed on the day that it leaves. */
 export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, settings }) => ({
   notes: settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
@@ -113,12 +113,9 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
   return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
 }
 
-/**
- * The way to retire what took the place of a master whose line was deleted.
- * @param what it is accepted by, once its line is back
- */
+/** How to retire the machine that has replaced a master. @param what the changes to acknowledge for it */
 export function replacementRemedy(name: string, { leaves }: Change, what: readonly IdentityKind[]): string {
-  const risks = what.map((one) => `\`${changedRiskOf(one, name)}\``).join(" and ");
+  const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
   return (
     `It is not retired in the place of the one before. Put \`${name}: { address: ${leaves[name]?.address ?? ""} }\` back below openshift-masters:masters and run \`pulumi up\`` +
     `${risks === "" ? "" : ` with ${risks} acknowledged`}; if it is to go, delete the line again then`

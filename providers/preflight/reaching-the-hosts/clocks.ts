@@ -6,17 +6,17 @@ import { allWithRole } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 
 /**
- * Seconds that a master's clock may differ from the others' and from this machine's. Hosts that keep time are within one; from five minutes on certificates that were just
- * signed are not valid yet, and backups sort in the wrong order. A minute is far from both, and from what a slow answer makes uncertain.
+ * Seconds by which clocks may differ. Synchronised hosts are within one second; from five minutes on, new certificates
+ * are not valid yet and backups sort wrongly. A minute is far from both, and from the error that a slow answer causes.
  */
 export const mostClockDifference = 60;
 
-/** A removal is refused; without one it is told. What a slow answer leaves uncertain counts in the host's favour. */
+/** A refusal if a host leaves, otherwise a note. The uncertainty of a slow answer counts in the host's favour. */
 export const checkClocks: PreflightCheck = (world, change) => {
-  const told = wrongClocks(world, change);
+  const wrong = wrongClocks(world, change);
   return hostNamesIn(change.leaves).length > 0
     ? {
-        refusals: told.map(
+        refusals: wrong.map(
           ({ name, text }) =>
             new Refusal(
               "clock-wrong",
@@ -25,23 +25,23 @@ export const checkClocks: PreflightCheck = (world, change) => {
             ),
         ),
       }
-    : { notes: told.map(({ text }) => text) };
+    : { notes: wrong.map(({ text }) => text) };
 };
 
 function wrongClocks(world: World, change: Change): { name: string; text: string }[] {
   const hosts = allWithRole(change, "master", "etcd");
-  const seen = typedEntries(world.hosts).flatMap(([name, facts]) => {
+  const clocks = typedEntries(world.hosts).flatMap(([name, facts]) => {
     const ahead = isReachable(facts) && name in hosts ? facts.identity.ahead : undefined;
     return ahead === undefined ? [] : [{ name, ahead }];
   });
-  const far = seen.filter(({ ahead }) => ahead.least > mostClockDifference || ahead.most < -mostClockDifference);
+  const far = clocks.filter(({ ahead }) => ahead.least > mostClockDifference || ahead.most < -mostClockDifference);
   if (far.length > 0)
     return far.map(({ name, ahead }) => ({
       name,
       text: `the clock of ${name} is ${clockInWords(ahead)} this machine's`,
     }));
-  const fast = seen.toSorted((a, b) => b.ahead.least - a.ahead.least)[0];
-  const slow = seen.toSorted((a, b) => a.ahead.most - b.ahead.most)[0];
+  const fast = clocks.toSorted((a, b) => b.ahead.least - a.ahead.least)[0];
+  const slow = clocks.toSorted((a, b) => a.ahead.most - b.ahead.most)[0];
   if (fast === undefined || slow === undefined) return [];
   const apart = { least: fast.ahead.least - slow.ahead.most, most: fast.ahead.most - slow.ahead.least };
   return apart.least > mostClockDifference
@@ -52,6 +52,6 @@ function wrongClocks(world: World, change: Change): { name: string; text: string
 function clockInWords({ least, most }: ClockDifference): string {
   const about = Math.round((least + most) / 2);
   const seconds = Math.abs(about);
-  const told = seconds >= 120 ? `${Math.round(seconds / 60)} minutes` : `${seconds} s`;
-  return `${told} ${about < 0 ? "behind" : "ahead of"}`;
+  const duration = seconds >= 120 ? `${Math.round(seconds / 60)} minutes` : `${seconds} s`;
+  return `${duration} ${about < 0 ? "behind" : "ahead of"}`;
 }

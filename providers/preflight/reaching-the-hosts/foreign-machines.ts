@@ -1,10 +1,10 @@
-/** A machine at the address of a host that leaves is touched only where it is that host. */
+/** The machine at a leaving host's address is touched only if it is still that host. */
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
 
-/** The same world, in which a leaving host that is another machine than the state knows, or serves something else by now, cannot be reached. */
+/** Marks a leaving host as unreachable if another machine has its address, or it serves something else by now. */
 export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
   const others = Object.keys(change.leaves).flatMap((name): [string, { unreachable: string }][] => {
     const facts = world.hosts[name];

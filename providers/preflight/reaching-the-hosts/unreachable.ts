@@ -45,7 +45,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   ],
   passing: hostNamesIn(withRole(change.stays, "master")).flatMap((name) => {
     const facts = world.hosts[name];
-    // without its own etcd a master is broken as a whole, and that is told
+    // a master whose etcd is ill is refused for that
     if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
     return [
       new Refusal("api-not-ready", `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`, {
@@ -55,7 +55,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   }),
 });
 
-/** Each pair once: of two that stay the one that comes first in the alphabet tells it. */
+/** Two names with one machine id. Of two staying hosts, the first in the alphabet reports the pair. */
 function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
   const own = world.hosts[name];
   const id = isReachable(own) ? own.identity.machineId : "";
@@ -113,7 +113,7 @@ export function isStillNamed(name: string, world: World, change: Change, before:
   return name in (before ?? {}) && isLeftInCluster(world, { ...change, leaves: asMasters({ [name]: address }) });
 }
 
-/** One cause keeps all of them silent: the key, the link, this machine. Whatever else could be said follows from it. */
+/** One cause, such as the key or the link, keeps all hosts silent; any other refusal would follow from it. */
 export function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
   const hosts = [
     ...hostNamesIn(withRole(change.stays, "master")).map((name) => world.hosts[name]),

@@ -1,4 +1,4 @@
-/** A host that is another one than its name says: whatever else would be told of it is the other's, and its remedies would do harm. */
+/** Addresses that lead to the wrong host. They are reported alone: the remedies of other refusals would do harm. */
 import { possibleNodes } from "../../change/host-names.ts";
 import type { Change, World } from "../../change/world.ts";
 import type { ClusterFacts } from "../../openshift/cluster/facts.ts";
@@ -11,11 +11,11 @@ import { Refusal } from "../../text/refusal.ts";
 
 const isSameAddress = (a: string, b: string): boolean => canonicalAddress(a) === canonicalAddress(b);
 
-/** Where the cluster has a host; empty: nowhere. */
+/** The address of a host's Node; empty without one. */
 const nodeAddressOf = ({ nodes }: ClusterFacts, name: string): string =>
   nodes.find((node) => node.name === name)?.address ?? "";
 
-/** Whoever answers calls itself as another host is declared, or as another Node: two addresses are mixed up, and each would be done what is meant for the other. */
+/** The answering host has the name of another declared host or Node: each would get the other's steps. */
 export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change): Refusal[] {
   const { stays, leaves, settings } = change;
   const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
@@ -23,11 +23,13 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
   return typedEntries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
-    const own = [facts.identity.hostname, facts.identity.fullName ?? ""].filter((one) => one !== "");
-    const fits = (other: string): boolean => own.some((one) => mayBeSameHost(one, other));
+    const hostnames = [facts.identity.hostname, facts.identity.fullName ?? ""].filter((hostname) => hostname !== "");
+    const fits = (other: string): boolean => hostnames.some((hostname) => mayBeSameHost(hostname, other));
     if ([name, nodeNameOf(name, change)].some(fits)) return [];
     // without a Node of its own name it may be any of them
-    const other = [...all, ...(nodes.has(name) ? nodes : [])].find((one) => one !== name && fits(one));
+    const other = [...all, ...(nodes.has(name) ? nodes : [])].find(
+      (candidate) => candidate !== name && fits(candidate),
+    );
     if (other === undefined) return [];
     const at = change.logIns?.[name]?.sshAddress ?? address;
     return [
@@ -57,13 +59,16 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
     ];
   });
 
-/** The cluster has the name at another address, and somebody else at the declared one; or it has a host that leaves under a name that nobody learnt. */
+/** A declared address belongs to another Node, or a leaving host's Node has a name that the state never learnt. */
 export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { stays, leaves } = change;
   const unlearnt = typedEntries(addressesOf(leaves)).flatMap(([name, address]) => {
-    const node = cluster.nodes.find((one) => one.address !== undefined && isSameAddress(one.address, address));
-    const isKnown = node === undefined || !(name in before) || cluster.nodes.some((one) => one.name === name);
+    const node = cluster.nodes.find(
+      (candidate) => candidate.address !== undefined && isSameAddress(candidate.address, address),
+    );
+    const isKnown =
+      node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
     return isKnown || hasRole(stays, node.name, "master", "node")
       ? []
       : [
@@ -75,14 +80,16 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
         ];
   });
   const wrong = typedEntries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
-    const own = nodeAddressOf(cluster, name);
-    if (own === "" || isSameAddress(own, declared)) return [];
-    const other = cluster.nodes.find(({ name: one, address = "" }) => one !== name && isSameAddress(address, declared));
+    const nodeAddress = nodeAddressOf(cluster, name);
+    if (nodeAddress === "" || isSameAddress(nodeAddress, declared)) return [];
+    const other = cluster.nodes.find(
+      ({ name: nodeName, address = "" }) => nodeName !== name && isSameAddress(address, declared),
+    );
     if (other === undefined) return [];
     return [
       new Refusal(
         "address-of-another",
-        `the address that is declared for ${name}, ${declared}, is that of ${other.name}: the cluster has ${name} at ${own}; correct the address`,
+        `the address that is declared for ${name}, ${declared}, is that of ${other.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
         { about: name },
       ),
     ];
@@ -90,20 +97,21 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
   return [...wrong, ...unlearnt];
 }
 
-/** Nobody has the declared address in the cluster, and the API of that master serves at another one: SSH's own network, or a slip. */
+/** The cluster does not know the declared address, and that master serves at another: an SSH network, or a typo. */
 export function refuseUnknownAddresses({ cluster }: World, { stays }: Change): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { nodes, endpoints } = cluster;
-  const isServed = (address: string): boolean => endpoints.addresses.some((one) => isSameAddress(one, address));
+  const isServed = (address: string): boolean =>
+    endpoints.addresses.some((endpoint) => isSameAddress(endpoint, address));
   return typedEntries(withRole(stays, "master")).flatMap(([name, declared]) => {
-    const own = nodeAddressOf(cluster, name);
+    const nodeAddress = nodeAddressOf(cluster, name);
     const isKnown = isServed(declared) || nodes.some(({ address = "" }) => isSameAddress(address, declared));
-    return isKnown || !isServed(own)
+    return isKnown || !isServed(nodeAddress)
       ? []
       : [
           new Refusal(
             "address-unknown",
-            `the cluster has ${name} at ${own}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${own}, sshAddress: ${declared} }\``,
+            `the cluster has ${name} at ${nodeAddress}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }\``,
             { about: name },
           ),
         ];

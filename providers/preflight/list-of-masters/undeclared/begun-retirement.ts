@@ -1,4 +1,4 @@
-/** Whether the retirement of a master that nobody declares has begun: by what cannot come of an administrator's maintenance. */
+/** Has the retirement of an undeclared master begun? Only signs count that maintenance cannot explain. */
 import type { KeptFile } from "../../../change/undeclared-facts.ts";
 import type { Change, World } from "../../../change/world.ts";
 import type { ClusterNode } from "../../../openshift/cluster/facts.ts";
@@ -18,7 +18,7 @@ import type { UndeclaredHost } from "./hosts.ts";
 export const isApiDisabled = ({ pods, disabledPods }: MasterFacts): boolean =>
   !pods.includes("apiserver.yaml") && disabledPods.includes("apiserver.yaml");
 
-/** haproxies whose pool of the API has no line of it. */
+/** The haproxies whose API pool lacks this host's server line. */
 export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
   typedEntries(world.balancers).flatMap(([name, facts]) => {
     const isIn = sightings.some(({ place, at }) => place === "server" && at === name);
@@ -33,20 +33,21 @@ const hasPool = (facts: BalancerFacts, change: Change): boolean =>
   );
 
 /**
- * Of those pools, each out of which a run of ours took it: load balancer → the kept file that has its line. That the line stood there says little, since every run keeps such
- * copies: that very run must have retired it.
+ * Load balancer → the kept copy which proves that a run of ours took this host out. Every run keeps copies, so the line
+ * in a copy is not enough: the journal must show that this run retired the host.
  */
 export function copiesOfTakenOut(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
-  const own = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
+  const words = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
   const names = [undeclared.name, ...undeclared.sightings.flatMap(({ name }) => name ?? [])];
-  const hasLeft = ({ left = [] }: KeptFile) => left.some((one) => names.some((name) => mayBeSameHost(one, name)));
+  const hasLeft = ({ left = [] }: KeptFile) =>
+    left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
   const created = nodeOf(undeclared, world)?.created ?? 0;
   // a master that was set up after that copy was kept has not been taken out since
   const hasIt = (file: KeptFile) =>
     created <= file.at &&
     hasLeft(file) &&
     isCertain(() =>
-      serverEntries(new HaproxyConfig([file])).some((one) => own.has(canonicalAddress(addressPart(one.address)))),
+      serverEntries(new HaproxyConfig([file])).some((entry) => words.has(canonicalAddress(addressPart(entry.address)))),
     );
   return Object.fromEntries(
     poolsWithout(undeclared, world, change).flatMap((name) => {
@@ -57,15 +58,15 @@ export function copiesOfTakenOut(undeclared: UndeclaredHost, world: World, chang
 }
 
 export const nodeOf = ({ name }: UndeclaredHost, world: World): ClusterNode | undefined =>
-  isReachable(world.cluster) ? world.cluster.nodes.find((one) => one.name === name) : undefined;
+  isReachable(world.cluster) ? world.cluster.nodes.find((node) => node.name === name) : undefined;
 
 /** etcd has no member of it, and had one: masters without etcd exist. */
 export const hasLostMember = ({ sightings }: UndeclaredHost, host: MasterFacts): boolean =>
   !sightings.some(({ place }) => place === "member") && (host.etcdData || host.disabledPods.includes("etcd.yaml"));
 
 /**
- * Only what nobody does to a master that is to stay: a run of ours took it out of a pool; or its API is off and it has left another place too. A Node that is cordoned,
- * a server that is disabled, an API that does not answer are an administrator's own affair.
+ * A run of ours took it out of a pool, or its API is disabled and it is missing from another place too. A cordoned
+ * Node, a disabled server or a silent API alone may be an administrator's doing.
  */
 export function isRetirementBegun(
   undeclared: UndeclaredHost,

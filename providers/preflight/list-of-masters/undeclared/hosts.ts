@@ -1,12 +1,12 @@
-/** The hosts behind the sightings: those that share a name or an address are one. */
+/** Groups sightings into hosts: those that share a name or an address are the same host. */
 import { escapeControls, firstOfList } from "../../../text/quote.ts";
 import type { Sighting } from "./sightings.ts";
 
 /** A host that the cluster names and nobody declares. */
 export interface UndeclaredHost {
-  /** What it would be declared as: its Node's name, else that of the inventory, of etcd, of the files; empty when it has none. */
+  /** Its Node's name, or else the name in the inventory, in etcd or in files; empty if it has none. */
   readonly name: string;
-  /** Every address that it is seen with, each with one place of it. */
+  /** Every address that it is seen with. */
   readonly addresses: readonly string[];
   readonly sightings: readonly Sighting[];
 }
@@ -16,12 +16,12 @@ const namePreference = ["node", "masters", "new", "server", "member", "etcd", "i
 /** In the order in which they are seen first. */
 export function hostsBehindSightings(sightings: readonly Sighting[]): UndeclaredHost[] {
   let sets: Sighting[][] = [];
-  for (const one of sightings) {
-    const its = sets.filter((set) => set.some((other) => isSameHost(one, other)));
+  for (const sighting of sightings) {
+    const its = sets.filter((set) => set.some((other) => isSameHost(sighting, other)));
     const [first] = its;
-    if (first === undefined) sets.push([one]);
+    if (first === undefined) sets.push([sighting]);
     else {
-      first.push(one, ...its.slice(1).flat());
+      first.push(sighting, ...its.slice(1).flat());
       sets = sets.filter((set) => set === first || !its.includes(set));
     }
   }
@@ -32,24 +32,27 @@ export function hostsBehindSightings(sightings: readonly Sighting[]): Undeclared
   }));
 }
 
-const isSameHost = (one: Sighting, other: Sighting): boolean =>
-  (one.name !== undefined && one.name === other.name) || (one.address !== undefined && one.address === other.address);
+const isSameHost = (sighting: Sighting, other: Sighting): boolean =>
+  (sighting.name !== undefined && sighting.name === other.name) ||
+  (sighting.address !== undefined && sighting.address === other.address);
 
 const namesAt = (set: readonly Sighting[], place: Sighting["place"]): string[] =>
-  set.flatMap((one) => (one.place === place ? (one.name ?? []) : []));
+  set.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
 /** Why it cannot be told which host it is; empty: it can. */
 export function contradictions({ sightings, addresses }: UndeclaredHost): string[] {
   const several = (["node", "masters"] as const).flatMap((place) => {
     const names = [...new Set(namesAt(sightings, place))];
     return names.length > 1
-      ? [`one address has several names (${names.map((one) => wordWithPlaces(sightings, one)).join("; ")})`]
+      ? [`one address has several names (${names.map((name) => wordWithPlaces(sightings, name)).join("; ")})`]
       : [];
   });
   return [
     ...several,
     ...(addresses.length > 1
-      ? [`one name has several addresses (${addresses.map((one) => wordWithPlaces(sightings, one)).join("; ")})`]
+      ? [
+          `one name has several addresses (${addresses.map((address) => wordWithPlaces(sightings, address)).join("; ")})`,
+        ]
       : []),
   ];
 }
@@ -77,11 +80,11 @@ const placeDetail = ({ place, at, detail }: Sighting): string => {
   return place === "node" || place === "endpoint" ? "" : at;
 };
 
-/** Where sightings were made, for people: `etcd (member 1f), the pool of lb-0 (master3, line 26), lb-1 (…), the inventory's [masters], [etcd]`. */
+/** `etcd (member 1f), the pool of lb-0 (master3, line 26), lb-1 (…), the inventory's [masters], [etcd]`. */
 export function sightingsInWords(sightings: readonly Sighting[]): string {
   const all = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
-    const own = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];
-    return `${title} ${firstOfList(own, 6)}`.trim();
+    const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];
+    return `${title} ${firstOfList(details, 6)}`.trim();
   });
   return escapeControls(all.join(", "));
 }

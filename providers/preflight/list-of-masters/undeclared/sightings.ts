@@ -1,4 +1,4 @@
-/** Every place of the cluster that names a host which is not declared: what is named there, by name, by address, or by both. */
+/** Finds every place in the cluster that names an undeclared host, by name or by address. */
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
 import { hostAndPort, initialCluster } from "../../../openshift/etcd/conf.ts";
@@ -32,11 +32,11 @@ export interface Sighting {
   readonly name: string | undefined;
   /** An IP address, in one spelling; undefined where only a name is. */
   readonly address: string | undefined;
-  /** What more is told of it. */
+  /** For messages: a member's id, a server line's number. */
   readonly detail: string;
 }
 
-/** What a place says, before it is told whether that is a name or an address. */
+/** `host` may be a name or an address. */
 const sightingAt = (
   place: SightingPlace,
   at: string,
@@ -57,12 +57,13 @@ const sightingAt = (
 /** Every sighting of a host that is none of `known`, by whichever of name and address there is. */
 export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
   const all = { ...known, ...withRole(change.stays, "etcd") };
-  const own = new Set(
+  const knownWords = new Set(
     Object.entries(all).flatMap(([name, address]) =>
       [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),
     ),
   );
-  const isOwn = ({ name, address }: Sighting) => [name, address].some((one) => one !== undefined && own.has(one));
+  const isKnown = ({ name, address }: Sighting) =>
+    [name, address].some((word) => word !== undefined && knownWords.has(word));
   return [
     ...etcdSightings(world, change),
     ...clusterSightings(world),
@@ -74,7 +75,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
       const facts = world.hosts[host];
       return isReachable(facts) ? fileSightings(host, facts) : [];
     }),
-  ].filter((one) => (one.name !== undefined || one.address !== undefined) && !isOwn(one));
+  ].filter((sighting) => (sighting.name !== undefined || sighting.address !== undefined) && !isKnown(sighting));
 }
 
 /** What is not understood is refused elsewhere. */
@@ -114,8 +115,8 @@ function balancerSightings(name: string, facts: BalancerFacts, change: Change): 
     .filter(({ section, port }) => ports.has(section) && ports.get(section) === port)
     .map(({ address, disabled, server, line }) => {
       const written = addressPart(address);
-      const found = facts.aliases[written.toLowerCase()] ?? [];
-      const host = found.length === 1 ? (found[0] ?? "") : written;
+      const resolved = facts.aliases[written.toLowerCase()] ?? [];
+      const host = resolved.length === 1 ? (resolved[0] ?? "") : written;
       const detail = `${server}, line ${line}${disabled ? ", disabled" : ""}`;
       return sightingAt("server", name, isIpLiteral(written) ? { host, detail } : { name: written, host, detail });
     });
@@ -137,10 +138,10 @@ function inventorySightings({ inventory }: World): Sighting[] {
 /** `openshift_ip` is the cluster's own; `ansible_host` may be a name, which tells nothing here. */
 function inventoryAddressOf({ resolved }: Inventories, name: string): string {
   const host = resolved.hosts.get(name);
-  const said = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>
+  const values = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>
     pythonString((host && variableOf(host, key))?.text ?? ""),
   );
-  return said.find(isIpLiteral) ?? "";
+  return values.find(isIpLiteral) ?? "";
 }
 
 function fileSightings(host: string, { files }: MasterFacts): Sighting[] {

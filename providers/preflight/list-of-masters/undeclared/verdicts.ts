@@ -1,9 +1,9 @@
 /**
- * Masters that the cluster names and nobody declares, when it is adopted.
- * - whole, or not known to be otherwise: refused. A master that was forgotten in the configuration is never begun with.
- * - its retirement has begun, and what is left of it is known: it leaves by this first change, and the ordinary planners finish it
- * - one that cannot be reached is judged by the administrator alone: `host-gone:<name>`
- * - etcd on hosts of its own, hosts that are being added, one name with two addresses: refused, or left alone where nothing of them runs
+ * What adoption does with a master that the cluster names and nobody declares.
+ * - it works, or may work: refused, since a master that was forgotten in the configuration is never retired
+ * - its retirement has begun: it leaves by this first change, and the ordinary planners finish it
+ * - it cannot be reached: the administrator decides, by `host-gone:<name>`
+ * - it is being added, or cannot be identified: refused, or left alone if nothing of it runs
  */
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
@@ -43,9 +43,10 @@ const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly Sighti
   all.some(({ place }) => places.includes(place));
 
 /** Named as a master of the cluster, in whatever state; a member of etcd alone is none. */
-export const isNamedMaster = (one: UndeclaredHost): boolean => isSeenIn(one, "node", "server", "endpoint", "masters");
+export const isNamedMaster = (undeclared: UndeclaredHost): boolean =>
+  isSeenIn(undeclared, "node", "server", "endpoint", "masters");
 /** Something of it is at work, as far as the cluster knows. */
-export const isAtWork = (one: UndeclaredHost): boolean => isSeenIn(one, "member", "node", "endpoint");
+export const isAtWork = (undeclared: UndeclaredHost): boolean => isSeenIn(undeclared, "member", "node", "endpoint");
 
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
@@ -53,8 +54,11 @@ export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => a
 export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, withRole(change.stays, "master"))
-      .filter((one) => isNamedMaster(one) && !isSeenIn(one, "new") && whyUnclear(one, change) === undefined)
-      .map((one) => [one.name, firstAddressOf(one)]),
+      .filter(
+        (undeclared) =>
+          isNamedMaster(undeclared) && !isSeenIn(undeclared, "new") && whyUnclear(undeclared, change) === undefined,
+      )
+      .map((undeclared) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
 /** Hosts that leave by the change that adopts the cluster. */
@@ -65,10 +69,10 @@ export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
       .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
-/** Of every undeclared host that is a master, or is text only. An undeclared member on a host of its own is refused with the other members. */
+/** Judges undeclared masters and mere mentions; an undeclared member alone is refused by the check of members. */
 export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
   undeclaredHosts(world, change, withRole(change.stays, "master")).flatMap(
-    (one) => judgeUndeclaredHost(one, world, change) ?? [],
+    (undeclared) => judgeUndeclaredHost(undeclared, world, change) ?? [],
   );
 
 function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
@@ -96,7 +100,7 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
     const why = host?.unreachable ?? "it was not looked at";
-    // its kubelet speaks to the cluster: the machine is not gone, it only lets us not in
+    // its kubelet speaks to the cluster, so the machine is not gone
     if (nodeOf(undeclared, world)?.ready === true)
       return refused(
         "undeclared-working",
@@ -136,7 +140,7 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
   );
 }
 
-/** What could not be asked is not gone. */
+/** A host can only be called missing from places that could be read. */
 const isWorldComplete = (world: World, change: Change): boolean =>
   isReachable(world.cluster) &&
   world.cluster.unknown.length === 0 &&
@@ -144,22 +148,22 @@ const isWorldComplete = (world: World, change: Change): boolean =>
   stayingEtcd(world, change) !== undefined;
 
 const undeclaredInWords = ({ name, addresses }: UndeclaredHost): string => {
-  const told = escapeControls(name);
-  return name === "" ? addresses.join(" or ") : addresses.length === 0 ? told : `${told} (${addresses.join(", ")})`;
+  const shown = escapeControls(name);
+  return name === "" ? addresses.join(" or ") : addresses.length === 0 ? shown : `${shown} (${addresses.join(", ")})`;
 };
 const allPlacesInWords = ({ sightings: all }: UndeclaredHost): string => sightingsInWords(all);
 const placeInWords = ({ sightings: all }: UndeclaredHost, place: SightingPlace): string =>
-  sightingsInWords(all.filter((one) => one.place === place));
+  sightingsInWords(all.filter((sighting) => sighting.place === place));
 
-const howToDeclare = (one: UndeclaredHost): string =>
-  `declare it, as \`${one.name}: { address: ${firstAddressOf(one)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
+const howToDeclare = (undeclared: UndeclaredHost): string =>
+  `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
 
-const onlyTextNote = (one: UndeclaredHost): string =>
-  `${undeclaredInWords(one)} is not declared and is named in ${allPlacesInWords(one)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: it stays as it is`;
+const onlyTextNote = (undeclared: UndeclaredHost): string =>
+  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: it stays as it is`;
 
 /** Pools may lead to a host that is declared as something else. */
-const isOtherHostsServer = (one: UndeclaredHost, change: Change): boolean =>
-  !isSeenIn(one, "member", "node", "endpoint", "masters") && declaredOtherwise(one, change) !== undefined;
+const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>
+  !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && declaredOtherwise(undeclared, change) !== undefined;
 
 /** A load balancer, node or bastion that is declared with its name or address. */
 function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
@@ -172,52 +176,52 @@ function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Ch
   )?.[0];
 }
 
-function whyUnclear(one: UndeclaredHost, change: Change): string | undefined {
-  const other = declaredOtherwise(one, change);
+function whyUnclear(undeclared: UndeclaredHost, change: Change): string | undefined {
+  const other = declaredOtherwise(undeclared, change);
   if (other !== undefined) return `${other} is declared, as no master, with its name or address`;
-  const reasons = contradictions(one).map((reason) => escapeControls(reason));
+  const reasons = contradictions(undeclared).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("; ");
-  if (one.name === "") return "nothing names it";
-  if (!isHostName(one.name) || !isAddress(firstAddressOf(one)))
+  if (undeclared.name === "") return "nothing names it";
+  if (!isHostName(undeclared.name) || !isAddress(firstAddressOf(undeclared)))
     return "that is no host name as of RFC 1123, or no address";
-  return isNoMachineAddress(firstAddressOf(one))
-    ? `${firstAddressOf(one)} is no address of another machine`
+  return isNoMachineAddress(firstAddressOf(undeclared))
+    ? `${firstAddressOf(undeclared)} is no address of another machine`
     : undefined;
 }
 
-/** Loopback, unspecified, link-local and multicast: whoever connects there meets itself, or anybody. */
+/** Loopback, unspecified, link-local and multicast addresses identify no machine. */
 const isNoMachineAddress = (address: string): boolean =>
   /^(?:0|127|169\.254|22[4-9]|23\d|2[45]\d)\.|^0:0:0:0:0:(?:0|ffff):|^::ffff:|^fe[89ab][0-9a-f]:|^ff[0-9a-f]{2}:|^localhost(?:\.|$)/.test(
     canonicalAddress(address),
   );
 
-/** What it is out of, that an administrator may have done. */
-function signsOfMaintenance(one: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
-  const pools = poolsWithout(one, world, change);
+/** The places that lack the host, as they might after an administrator's maintenance. */
+function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
+  const pools = poolsWithout(undeclared, world, change);
   return [
-    ...(isSeenIn(one, "member") ? [] : ["etcd does not have it"]),
-    ...(nodeOf(one, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
+    ...(isSeenIn(undeclared, "member") ? [] : ["etcd does not have it"]),
+    ...(nodeOf(undeclared, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
     ...(pools.length === 0 ? [] : [`the pool of ${pools.join(", ")} does not have it`]),
     ...(off ? ["its API's manifest is in disabled/"] : []),
   ];
 }
 
-function halfRetiredText(one: UndeclaredHost, world: World, change: Change, state: string): string {
-  const proofs = copiesOfTakenOut(one, world, change);
-  const pools = poolsWithout(one, world, change).map((name) =>
+function halfRetiredText(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
+  const proofs = copiesOfTakenOut(undeclared, world, change);
+  const pools = poolsWithout(undeclared, world, change).map((name) =>
     proofs[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${proofs[name]} still has its line)`,
   );
-  const host = world.hosts[one.name] ?? world.undeclared?.hosts[one.name];
+  const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   const gone = [
-    ...(isSeenIn(one, "member") ? [] : ["etcd"]),
-    ...(isSeenIn(one, "node") ? [] : ["the Nodes"]),
+    ...(isSeenIn(undeclared, "member") ? [] : ["etcd"]),
+    ...(isSeenIn(undeclared, "node") ? [] : ["the Nodes"]),
     ...pools,
-    ...(isSeenIn(one, "endpoint") ? [] : ["the kubernetes service"]),
+    ...(isSeenIn(undeclared, "endpoint") ? [] : ["the kubernetes service"]),
     ...(isReachable(host) && isApiDisabled(host) ? ["its own static pods (apiserver.yaml is in disabled/)"] : []),
-    ...(isSeenIn(one, "masters", "etcd") ? [] : ["the inventory"]),
+    ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
   ];
   return (
-    `${undeclaredInWords(one)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${allPlacesInWords(one)}. ` +
+    `${undeclaredInWords(undeclared)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${allPlacesInWords(undeclared)}. ` +
     "It leaves by this change, which does what is left"
   );
 }

@@ -128,11 +128,5 @@ async function streamFromArchive(
   const plain = await openArchive(archive, identity === undefined ? {} : { identityFile: expandHome(identity) });
   // its reader gets the error; until there is a reader, an error must not end the process
   plain.on("error", () => undefined);
-  return {
-    stdin: () => plain,
-    bytes,
-    members,
-    root,
-    gzip: /\.gz(\.age)?$/.test(archive),
-  };
+  return { stdin: () => plain, bytes, members, root, gzip: /\.gz(\.age)?$/.test(archive) };
 }

@@ -8,9 +8,9 @@ import type { ArchivedAuthority, AuthorityName } from "../archive/archived-autho
 import type { Change, World } from "../change/world.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { type Role, allWithRole, withRole } from "../openshift/host/roles.ts";
+import { type Role, allWithRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { hostsInGroupOrder } from "../openshift/inventory/files.ts";
-import type { AuthorityFacts } from "../openshift/master/facts.ts";
+import type { AuthorityFacts, MasterFacts } from "../openshift/master/facts.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 export const authorityDetails: Readonly<
@@ -65,8 +65,6 @@ export interface Custody {
 export const keepersOf = ({ stays }: Change, name: AuthorityName): HostAddresses =>
   withRole(stays, authorityDetails[name].role);
 
-const hostNames = (hosts: object): string[] => Object.keys(hosts);
-
 /** A serial's number; undefined when it is no hexadecimal one. */
 export const serialNumberOf = ({ serial }: AuthorityFacts): bigint | undefined =>
   /^[0-9a-f]{1,128}$/i.test(serial) ? BigInt(`0x${serial}`) : undefined;
@@ -87,7 +85,7 @@ export function custodyOf(world: World, change: Change, name: AuthorityName): Cu
   const held = order.flatMap((host) => holdingsOn(world, host, name));
   const kept = held.filter(({ host }) => host in keepers);
   const good = held.filter(isUsableHolding);
-  const archived = hostNames(change.leaves).flatMap((host) => archivedHoldings(world, change, host, name));
+  const archived = Object.keys(change.leaves).flatMap((host) => archivedHoldings(world, change, host, name));
   // an archive with a different authority than the staying hosts have is outdated
   const useful = archived.filter(
     (holding) =>
@@ -112,7 +110,7 @@ export const authorityLost = "authority-lost";
 /** The dead host that took it along, where that is acknowledged. */
 const deadHolderOf = (world: World, change: Change): string | undefined =>
   change.settings.acknowledge.includes(authorityLost)
-    ? hostNames(change.leaves).find((host) => !isReachable(world.hosts[host]))
+    ? Object.keys(change.leaves).find((host) => !isReachable(world.hosts[host]))
     : undefined;
 
 /**
@@ -120,25 +118,16 @@ const deadHolderOf = (world: World, change: Change): string | undefined =>
  * digits exceed all that were issued, and today's date in the new one exceeds any that was made like this before.
  */
 function newSerial(world: World, change: Change): Holding[] {
-  const [facts] = hostNames(withRole(change.stays, "master")).flatMap((host) => {
-    const holding = world.hosts[host];
-    return isReachable(holding) ? [holding] : [];
-  });
+  const facts = stayingMasters(change)
+    .map((host) => world.hosts[host])
+    .find(isReachable<MasterFacts>);
   const dead = deadHolderOf(world, change);
   if (facts === undefined || dead === undefined) return [];
   const day = Math.floor(facts.identity.time / 86_400);
   const serial = (day * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
-  return [
-    {
-      host: dead,
-      path: "/etc/origin/master/ca.serial.txt",
-      serial,
-      certificate: facts.trust.openshift,
-      key: true,
-      digest: createHash("sha256").update(`${serial}\n`).digest("hex"),
-      made: true,
-    },
-  ];
+  const digest = createHash("sha256").update(`${serial}\n`).digest("hex");
+  const path = "/etc/origin/master/ca.serial.txt";
+  return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }
 
 /** The sort is stable: on a tie the inventory's order decides, and archives come last. */
@@ -175,21 +164,14 @@ function archivedHoldings(world: World, change: Change, host: string, name: Auth
 /** The declared hosts as the inventory lists them; when it cannot say, as they are declared. */
 function authorityOrder(world: World, change: Change, name: AuthorityName): string[] {
   const { role, group } = authorityDetails[name];
-  const hosts = hostNames(allWithRole(change, role));
+  const hosts = Object.keys(allWithRole(change, role));
   const listed = listedHosts(world, group, hosts, change);
   return [...listed, ...hosts.filter((host) => !listed.includes(host))];
 }
 function listedHosts({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
   if (!isReachable(inventory)) return [];
-  return (
-    unlessRefused(() =>
-      hostsInGroupOrder(
-        inventory.texts.read(),
-        group,
-        hosts.map((host) => identityOf(host, change)),
-      ),
-    ) ?? []
-  );
+  const identities = hosts.map((host) => identityOf(host, change));
+  return unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
 }
 
 interface HoldingsFound {
@@ -210,7 +192,7 @@ function neededHandOvers(
   const keepers = keepersOf(change, name);
   const staying = order.filter((host) => host in keepers);
   const first = staying[0];
-  if (first === undefined || hostNames(change.leaves).length === 0) return [];
+  if (first === undefined || Object.keys(change.leaves).length === 0) return [];
   const newest = (host: string) =>
     newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
   const isAsNew = (holding: Holding | undefined) =>
@@ -238,7 +220,7 @@ export function keeperOf(world: World, change: Change, name: AuthorityName): str
 /** The staying host that holds the authority after the change; undefined if that is not known. */
 export function keeperAfter(world: World, change: Change, name: AuthorityName): string | undefined {
   const staying = keepersOf(change, name);
-  if (hostNames(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
+  if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
   const { order, handOvers } = custodyOf(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
   return keeperOf(world, change, name) || undefined;

@@ -1,49 +1,43 @@
 /** The reasons to refuse the hand-over of a certificate authority. */
+import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
-import { isReachable } from "../openshift/host/facts.ts";
+import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { Refusal, withoutDoubles } from "../text/refusal.ts";
 import {
   type Custody,
   type Holding,
   authorityDetails,
   doubledAuthorities,
-  isDigest,
-  hasSameCertificate,
   hasCertificateAndKey,
+  hasSameCertificate,
+  holdingInWords,
+  isDigest,
   keepersOf,
   serialNumberOf,
-  holdingInWords,
 } from "./keeper.ts";
 
 /** Nothing when nobody leaves: then nothing is handed over, and `read` tells what is wrong. */
-export function refuseHandOver(world: World, change: Change, custody: Custody): Refusal[] {
-  if (Object.keys(change.leaves).length === 0) return [];
+export const refuseHandOver = (world: World, change: Change, custody: Custody): Refusal[] =>
+  nobodyLeaves(change) ? [] : withoutDoubles([...objectionsTo(world, change, custody)]);
+
+function* objectionsTo(world: World, change: Change, custody: Custody): Generator<Refusal> {
   const leaving = custody.held.filter(({ host }) => host in change.leaves);
-  return withoutDoubles([
-    ...doubledAuthorities(custody).map(
-      (what) =>
-        new Refusal("authority-doubled", `${what}; move away what is not the cluster's`, { about: custody.name }),
-    ),
-    ...refuseDistrusted(world, change, custody),
-    ...leaving
-      .filter((holding) => hasCertificateAndKey(holding) && serialNumberOf(holding) === undefined)
-      .map((holding) => refuseSerial(custody, holding)),
-    ...(custody.holder === undefined
-      ? leaving.filter((holding) => !hasCertificateAndKey(holding)).map((holding) => refuseTorn(custody, holding))
-      : []),
-    ...custody.handOvers.flatMap(({ source, target }) => [
-      ...(isDigest(source) ? [] : [refuseUncopied(custody, source)]),
-      ...(hasOpenssl(world, target)
-        ? []
-        : [
-            new Refusal(
-              "openssl-missing",
-              `${target}: openssl is not there to prove ${authorityDetails[custody.name].what} by, which ${source.host} hands over: install it`,
-              { about: `${custody.name} ${target}` },
-            ),
-          ]),
-    ]),
-  ]);
+  for (const what of doubledAuthorities(custody))
+    yield new Refusal("authority-doubled", `${what}; move away what is not the cluster's`, { about: custody.name });
+  yield* refuseDistrusted(world, change, custody);
+  for (const holding of leaving)
+    if (hasCertificateAndKey(holding) && serialNumberOf(holding) === undefined) yield refuseSerial(custody, holding);
+  for (const holding of leaving)
+    if (custody.holder === undefined && !hasCertificateAndKey(holding)) yield refuseTorn(custody, holding);
+  for (const { source, target } of custody.handOvers) {
+    if (!isDigest(source)) yield refuseUncopied(custody, source);
+    if (ifReachable(world.hosts[target])?.openssl === false)
+      yield new Refusal(
+        "openssl-missing",
+        `${target}: openssl is not there to prove ${authorityDetails[custody.name].what} by, which ${source.host} hands over: install it`,
+        { about: `${custody.name} ${target}` },
+      );
+  }
 }
 
 /** Every host that stays must trust every authority there is, or it is another cluster's. */
@@ -59,22 +53,14 @@ export function refuseDistrusted(world: World, change: Change, { name, held, hol
       if (!isReachable(facts) || hasSameCertificate(holding.certificate, facts.trust[name])) return [];
       return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "not there"})`];
     });
-    return who.length === 0
-      ? []
-      : [
-          new Refusal(
-            "authority-distrusted",
-            `${what} is not the cluster's: found ${holdingInWords(holding)}; ${trust} is another on ${who.join(", ")}; move away what is not the cluster's`,
-            { about: holdingInWords(holding) },
-          ),
-        ];
+    if (who.length === 0) return [];
+    return new Refusal(
+      "authority-distrusted",
+      `${what} is not the cluster's: found ${holdingInWords(holding)}; ${trust} is another on ${who.join(", ")}; move away what is not the cluster's`,
+      { about: holdingInWords(holding) },
+    );
   });
 }
-
-const hasOpenssl = (world: World, host: string): boolean => {
-  const facts = world.hosts[host];
-  return !isReachable(facts) || facts.openssl;
-};
 
 const refuseSerial = ({ name }: Custody, { host, path, serial }: Holding): Refusal =>
   new Refusal(

@@ -3,7 +3,7 @@ import type { ArchivedAuthority, AuthorityName } from "../archive/archived-autho
 import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
-import { isReachable } from "../openshift/host/facts.ts";
+import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { signerFolders } from "../openshift/host/paths.ts";
 import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -42,10 +42,7 @@ export const planAuthority: Planner = (world, change) => {
 
 /** The first master's other signers go to the first that stays, unless one that stays has them. */
 function planSigner(world: World, change: Change, folder: string): Step[] {
-  const has = (host: string) => {
-    const facts = world.hosts[host];
-    return isReachable(facts) && facts.signers.includes(folder);
-  };
+  const has = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
   const { order } = custodyOf(world, change, "openshift");
   const staying = order.filter((host) => hasRole(change.stays, host, "master"));
   const [target] = staying;

@@ -5,7 +5,7 @@
  * It never changes the host that hands over.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { hostsInBrief } from "../pages/outline.ts";
+import { stepHostsInBrief } from "../pages/outline.ts";
 import { handOver, takeSigner } from "./apply.ts";
 import { authorityNotes, keeperOf } from "./keeper.ts";
 import { planAuthority } from "./plan.ts";
@@ -18,10 +18,7 @@ export const certificateAuthority = {
   plan: planAuthority,
   brief: (steps, _world, change) => ({
     what: "hand over",
-    on: `the certificate authorities, to ${hostsInBrief(
-      steps.map(({ host }) => host),
-      change,
-    )}`,
+    on: `the certificate authorities, to ${stepHostsInBrief(steps, change)}`,
   }),
   actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
   facts: (world, change) => ({

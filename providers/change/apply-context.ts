@@ -92,11 +92,8 @@ export const ocAsAdmin = (args: readonly string[]): string =>
 
 /** @throws Error when a part of it could not be asked */
 export async function lookAtCluster(context: StepContext, host: string, leaving: readonly string[] = []) {
-  const { stdout } = await hostOfChange(context, host).ask(clusterProbe(leaving, nodeNames(leaving, context.change)), {
-    what: "asking the cluster",
-    deadline: 90,
-    ok: "any",
-  });
+  const probe = clusterProbe(leaving, nodeNames(leaving, context.change));
+  const stdout = await askForOutput(context, host, probe, "asking the cluster", 90);
   const facts = withDeclaredNames(clusterFacts(stdout), context.change);
   if (facts.unknown.length > 0)
     throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
@@ -118,4 +115,15 @@ export async function applyEdit(
     deadline: 60,
     ...(validate === undefined ? {} : { validate }),
   });
+}
+
+/** What a read-only script prints on a host, whatever its exit status. @param deadline seconds */
+export async function askForOutput(
+  context: StepContext,
+  host: string,
+  script: string,
+  what: string,
+  deadline: number,
+): Promise<string> {
+  return (await hostOfChange(context, host).ask(script, { what, deadline, ok: "any" })).stdout;
 }

@@ -18,6 +18,15 @@ export interface Judgement {
 
 export type PreflightCheck = (world: World, change: Change, before: HostAddresses | undefined) => Partial<Judgement>;
 
+/** The results of several checks as one, in their order. */
+export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<Judgement> => ({
+  refusals: parts.flatMap(({ refusals = [] }) => refusals),
+  passing: parts.flatMap(({ passing = [] }) => passing),
+  notes: parts.flatMap(({ notes = [] }) => notes),
+  routine: parts.flatMap(({ routine = [] }) => routine),
+  left: parts.flatMap(({ left = [] }) => left),
+});
+
 export const hostNamesIn = (hosts: object): string[] => Object.keys(hosts);
 
 /** What is refused here another check tells. Anything else that is thrown is a fault of the program, and no check passes for that. */

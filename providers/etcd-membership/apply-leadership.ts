@@ -6,15 +6,15 @@ import { quorum, quorumState } from "../openshift/etcd/quorum.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { disableManifest } from "../static-pods/apply.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
-import { growingPause, judgeRemovalNow, etcdPatience } from "./apply-judged.ts";
+import { etcdPatience, growingPause, judgeRemovalNow } from "./apply-judged.ts";
 import {
   type MemberView,
-  askStayingMembers,
-  runEtcdctl,
   agreedLeader,
-  describeLeaders,
+  askStayingMembers,
   askWhoLeads,
+  describeLeaders,
   noLeader,
+  runEtcdctl,
 } from "./apply-view.ts";
 
 /** Seconds until the others must have another leader. */
@@ -104,15 +104,8 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
       const { refusals: current, lasting, members } = await judgeRemovalNow(context, host);
       const others = quorumState(members.filter(({ id }) => id !== member)).healthy;
       const { members: voters, quorum: needed } = quorumState(members);
-      const all =
-        current.length === 0 && others < needed
-          ? [
-              new Refusal(
-                "quorum-lost",
-                `without it ${others} of ${voters} members are healthy, and a quorum needs ${needed}`,
-              ),
-            ]
-          : current;
+      const tooFew = `without it ${others} of ${voters} members are healthy, and a quorum needs ${needed}`;
+      const all = current.length === 0 && others < needed ? [new Refusal("quorum-lost", tooFew)] : current;
       return all.length === 0 || lasting || Date.now() >= end ? { done: all } : { seen: refusalTexts(all).join("; ") };
     },
     growingPause,

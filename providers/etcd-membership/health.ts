@@ -3,9 +3,9 @@ import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../ch
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../openshift/etcd/member-survey.ts";
-import { type ObservedMember, haveSeveralVersions, decideRemovals } from "../openshift/etcd/quorum.ts";
+import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../openshift/etcd/quorum.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { withRole, hasRole } from "../openshift/host/roles.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { etcdCertificatePaths } from "../openshift/master/certificates.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
@@ -24,29 +24,23 @@ export const etcdHealth: PreflightCheck = (world, change) => {
     endingCertificates(name, world.hosts[name], hasRole(change.stays, name, "etcd")),
   );
   const short = ending.filter(({ days }) => days !== undefined && days < leastDays);
-  const long = ending.filter(({ days }) => days === undefined || days >= leastDays).map(({ told }) => told);
+  const long = ending.filter(({ days }) => days === undefined || days >= leastDays).map(({ text }) => text);
   if (observed?.some(({ name }) => name in change.leaves) !== true)
-    return { notes: [...short.map(({ told }) => told), ...long] };
+    return { notes: [...short.map(({ text }) => text), ...long] };
   const { survey } = world;
+  const refusals = short.map(certificateRefusal);
+  const notes = [...long, ...notePatchVersions(observed)];
+  if (survey === undefined) return { refusals, passing: [], notes, routine: [] };
+  if (!isSurvey(survey)) {
+    const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
+    return { refusals, passing: [new Refusal("survey-unanswered", text)], notes, routine: [] };
+  }
   return {
-    refusals: [...short.map(certificateRefusal), ...(isSurvey(survey) ? refuseDifferingData(survey) : [])],
-    passing: isSurvey(survey)
-      ? refuseSilentMembers(survey, world, change)
-      : survey === undefined
-        ? []
-        : [
-            new Refusal(
-              "survey-unanswered",
-              `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`,
-            ),
-          ],
-    notes: [
-      ...long,
-      ...notePatchVersions(observed),
-      ...(isSurvey(survey) ? [...noteMissingHashes(survey), ...noteUncomparedData(survey)] : []),
-    ],
-    // so it is with every etcd of a stock 3.11
-    routine: isSurvey(survey) ? noteMissingHashes(survey) : [],
+    refusals: [...refusals, ...refuseDifferingData(survey)],
+    passing: refuseSilentMembers(survey, world, change),
+    notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
+    // no etcd of a stock 3.11 has hashes
+    routine: noteMissingHashes(survey),
   };
 };
 
@@ -68,7 +62,7 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
 }
 
 interface CertificateEnd {
-  readonly told: string;
+  readonly text: string;
   readonly host: string;
   /** Of the certificate; empty where it is about several. */
   readonly path: string;
@@ -76,17 +70,17 @@ interface CertificateEnd {
   readonly days?: number;
 }
 
-const certificateRefusal = ({ told, host, path }: CertificateEnd): Refusal => {
+const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
   const about = `${host} ${path}`;
   return path.startsWith("/etc/etcd/")
     ? new Refusal(
         "etcd-certificate-ends",
-        `${told}: renew etcd's certificates first (openshift-ansible's playbooks/openshift-etcd/redeploy-certificates.yml)`,
+        `${text}: renew etcd's certificates first (openshift-ansible's playbooks/openshift-etcd/redeploy-certificates.yml)`,
         { about },
       )
     : new Refusal(
         "api-certificate-ends",
-        `${told}: its API would not start again; renew the master's certificates first (openshift-ansible's playbooks/openshift-master/redeploy-certificates.yml)`,
+        `${text}: its API would not start again; renew the master's certificates first (openshift-ansible's playbooks/openshift-master/redeploy-certificates.yml)`,
         { about },
       );
 };
@@ -99,7 +93,7 @@ function endingCertificates(
 ): CertificateEnd[] {
   if (!isReachable<MasterFacts>(facts)) return [];
   const { certificates, openssl, identity } = facts;
-  const unclear = (told: string): CertificateEnd => ({ told, host: name, path: "" });
+  const unclear = (text: string): CertificateEnd => ({ text, host: name, path: "" });
   if (!openssl) return [unclear(`${name}: openssl is not there to tell when etcd's certificates end`)];
   if (identity.time === 0)
     return [unclear(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`)];
@@ -112,7 +106,7 @@ function endingCertificates(
       const left = ends - identity.time;
       const on = new Date(ends * 1000).toISOString().slice(0, 16);
       const word = left <= 0 ? `expired on ${on}Z` : `expires on ${on}Z, in ${inDays(left)},`;
-      return [{ told: `${name}: ${path} ${word} by the clock of that host`, host: name, path, days: left / day }];
+      return [{ text: `${name}: ${path} ${word} by the clock of that host`, host: name, path, days: left / day }];
     }),
     ...(unknown.length > 0 ? [unclear(`${name}: when ${unknown.join(", ")} ends could not be told`)] : []),
   ];

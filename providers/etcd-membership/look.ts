@@ -1,19 +1,19 @@
 /** Asks all members of etcd at once, through a staying host, for their revision and the hash of their data. */
 import type { LookAccess } from "../change/look-access.ts";
-import { membersToSurvey, membersFitting, stayingEtcd } from "../change/members.ts";
+import { membersFitting, membersToSurvey, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import {
   type MemberAddress,
   type MemberSurvey,
   type SurveyedMember,
-  surveyScript,
   commonRevision,
   isSettled,
+  surveyScript,
   withHashes,
   withStatus,
 } from "../openshift/etcd/member-survey.ts";
-import { isReachable } from "../openshift/host/facts.ts";
-import { withRole, hasRole } from "../openshift/host/roles.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -27,10 +27,9 @@ export async function surveyMembers(session: LookAccess, world: World, change: C
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   if (!Object.keys(change.leaves).some((name) => membersFitting(name, change, listed).length > 0)) return {};
   const members = membersToSurvey(world, change);
-  const through = Object.entries(withRole(change.stays, "etcd")).filter(([name]) => {
-    const facts = world.hosts[name];
-    return isReachable(facts) && facts.etcd?.healthy === true;
-  });
+  const through = Object.entries(withRole(change.stays, "etcd")).filter(
+    ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,
+  );
   let best: World["survey"];
   // a second one, where the first could not reach all that stay
   for (const [name, address] of through.slice(0, 2)) {

@@ -159,19 +159,15 @@ const stopLeaderStep = (host: string, member: string, without: string): Step => 
 function planEtcdPodOff(world: World, change: Change, host: string, stopped: boolean): Step[] {
   const facts = leavingMasterFacts(world, change, host);
   if (facts === undefined) return [];
-  return [
-    ...(stopped ? [] : disableManifestSteps(facts, host, "etcd.yaml", 2379, false)),
-    ...(change.settings.etcd.purge && facts.etcdData
-      ? [
-          {
-            do: "set-aside-data" as const,
-            host,
-            title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
-            commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
-          },
-        ]
-      : []),
-  ];
+  const steps = stopped ? [] : disableManifestSteps(facts, host, "etcd.yaml", 2379, false);
+  if (change.settings.etcd.purge && facts.etcdData)
+    steps.push({
+      do: "set-aside-data",
+      host,
+      title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
+      commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
+    });
+  return steps;
 }
 
 const planConfEdits = (world: World, change: Change): Step[] =>

@@ -3,10 +3,11 @@
  * rest healthy, disables its pod and edits the others' ETCD_INITIAL_CLUSTER. No data is deleted. delete forgets.
  */
 import { stayingEtcd, stayingMembers } from "../change/members.ts";
+import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { faultTolerance } from "../openshift/etcd/quorum.ts";
 import { bracketed } from "../openshift/host/addresses.ts";
-import { isReachable } from "../openshift/host/facts.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { moveLeader, stopLeader } from "./apply-leadership.ts";
 import { removeMember, setAsideData } from "./apply.ts";
@@ -16,10 +17,7 @@ export const etcdMembership = {
   type: "EtcdMembership",
   name: "etcd",
   /** `members`: host name → peer URL. */
-  inputs: ({ masters }) => {
-    const members = Object.entries(masters).map(([name, { address }]) => [name, `https://${bracketed(address)}:2380`]);
-    return { members: Object.fromEntries(members) as Record<string, string> };
-  },
+  inputs: ({ masters }) => ({ members: mapValues(masters, ({ address }) => `https://${bracketed(address)}:2380`) }),
   outputs: ["etcd"],
   list: "members",
   plan: planMembership,
@@ -43,10 +41,7 @@ export const etcdMembership = {
     const members = stayingMembers(world, change);
     const view = stayingEtcd(world, change);
     const leader = Object.entries(members).find(([, member]) => member.id === view?.etcd.status?.leaderId)?.[0] ?? "";
-    const healthy = Object.keys(members).every((name) => {
-      const facts = world.hosts[name];
-      return isReachable(facts) && facts.etcd?.healthy === true;
-    });
+    const healthy = Object.keys(members).every((name) => ifReachable(world.hosts[name])?.etcd?.healthy);
     return healthy ? { etcd: { members, leader, faultTolerance: faultTolerance(view?.etcd.members.length ?? 0) } } : {};
   },
 } satisfies ResourceKind;

@@ -170,3 +170,8 @@ const healthyOf = (members: readonly ObservedMember[]): string =>
 /** `master-0, master-1`, told apart from all hosts of the change. */
 export const hostsInBrief = (names: readonly string[], { stays, leaves, settings }: Change): string =>
   shortNames([...new Set(names)], Object.keys({ ...stays, ...leaves, ...settings.loadBalancers })).join(", ");
+
+export function stepHostsInBrief(steps: readonly Step[], change: Change): string {
+  const hosts = steps.map(({ host }) => host);
+  return hostsInBrief(hosts, change);
+}

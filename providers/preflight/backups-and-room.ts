@@ -17,29 +17,14 @@ export const checkBackupRoom: PreflightCheck = (world, change) => {
   });
   const here = 2 * (needs.reduce((sum, host) => sum + host.files, 0) + Math.max(0, ...needs.map((host) => host.data)));
   const { freeForArchive, keyFlaw } = world.local;
-  return {
-    refusals: [
-      ...needs.flatMap(({ name, free, need }) =>
-        free !== undefined && free < need
-          ? [
-              new Refusal(
-                "no-room",
-                `${name}: ${inMebibytes(free)} are free for backups below ${directory} and ${inMebibytes(need)} are needed: make room first`,
-                { about: name },
-              ),
-            ]
-          : [],
-      ),
-      ...(freeForArchive !== undefined && freeForArchive < here
-        ? [
-            new Refusal(
-              "no-room",
-              `this machine: ${inMebibytes(freeForArchive)} are free for backups below ${archive} and ${inMebibytes(here)} are needed: make room first, or name another backup.archive`,
-              { about: "this machine" },
-            ),
-          ]
-        : []),
-      ...(keyFlaw === undefined ? [] : [new Refusal("backup-encrypt", keyFlaw)]),
-    ],
+  const refusals: Refusal[] = [];
+  const requireRoom = (name: string, folder: string, free: number | undefined, need: number, or = ""): void => {
+    if (free === undefined || free >= need) return;
+    const lack = `${inMebibytes(free)} are free for backups below ${folder} and ${inMebibytes(need)} are needed`;
+    refusals.push(new Refusal("no-room", `${name}: ${lack}: make room first${or}`, { about: name }));
   };
+  for (const { name, free, need } of needs) requireRoom(name, directory, free, need);
+  requireRoom("this machine", archive, freeForArchive, here, ", or name another backup.archive");
+  if (keyFlaw !== undefined) refusals.push(new Refusal("backup-encrypt", keyFlaw));
+  return { refusals };
 };

@@ -8,7 +8,7 @@ import {
   keepersOf,
 } from "../certificate-authority/keeper.ts";
 import { refuseDistrusted, refuseHandOver } from "../certificate-authority/objections.ts";
-import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
+import { type PreflightCheck, hostNamesIn, joinJudgements } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
@@ -23,11 +23,11 @@ export const checkAuthorities: PreflightCheck = (world, change) => {
       notes: authorityCustodyNotes(world, change, custody),
     };
   });
-  const notes = judgements.flatMap((archive) => archive.notes);
+  const { refusals, notes } = joinJudgements(judgements);
   const left = notes.includes(newAuthorityNote)
     ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
     : [];
-  return { refusals: judgements.flatMap((archive) => archive.refusals), notes, left };
+  return { refusals, notes, left };
 };
 
 /** Nobody has it any more, and a host that might have had it cannot be asked. */
@@ -65,22 +65,17 @@ function authorityCustodyNotes(world: World, change: Change, custody: Custody): 
   const unanswered = hostNamesIn(change.leaves).find((host) => !isReachable(world.hosts[host]) && host === first);
   const isLost =
     name === "etcd" && holder === undefined && custody.held.length === 0 && !nobody && isLossAccepted(change);
-  return [
-    ...(isLost ? [newAuthorityNote] : []),
-    ...(nobody ? [...doubledAuthorities(custody), ...refusalTexts(refuseDistrusted(world, change, custody))] : []),
-    ...(holder !== undefined && holder.host in staying && !(first in change.leaves) && holder.host !== firstStaying
-      ? [
-          `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
-        ]
-      : []),
-    ...(unanswered !== undefined &&
-    holder !== undefined &&
-    holder.made === undefined &&
-    holder.archive === undefined &&
-    isStillNamed(unanswered, world, change, undefined)
-      ? [
-          `${unanswered} cannot be asked: that ${what} on ${holder.host} (serial ${holder.serial}) is as new as what it had cannot be told`,
-        ]
-      : []),
-  ];
+  const notes = isLost ? [newAuthorityNote] : [];
+  if (nobody) notes.push(...doubledAuthorities(custody), ...refusalTexts(refuseDistrusted(world, change, custody)));
+  if (holder === undefined) return notes;
+  if (holder.host in staying && !(first in change.leaves) && holder.host !== firstStaying)
+    notes.push(
+      `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
+    );
+  const isOnHost = holder.made === undefined && holder.archive === undefined;
+  if (unanswered !== undefined && isOnHost && isStillNamed(unanswered, world, change, undefined))
+    notes.push(
+      `${unanswered} cannot be asked: that ${what} on ${holder.host} (serial ${holder.serial}) is as new as what it had cannot be told`,
+    );
+  return notes;
 }

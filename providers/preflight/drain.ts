@@ -1,5 +1,5 @@
 /** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet, storage. */
-import { type Judgement, type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, hostNamesIn, joinJudgements } from "../change/judgement.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import {
   budgetInWords,
@@ -15,6 +15,7 @@ import { type StoredVolume, isStoragePod } from "../node-drain/stored-volumes.ts
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { escapeControls } from "../text/quote.ts";
+import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 
 /** A host that is gone is not drained, but its bare pods are lost all the same. */
@@ -30,12 +31,7 @@ export const checkDrains: PreflightCheck = (world, change) => {
     if ((moves.length === 0 && !deletes) || isAcceptedGone(name, world, change)) return [risks];
     return [risks, judgeRehearsal(name, pods, world, change)];
   });
-  return {
-    refusals: judgements.flatMap((part) => part.refusals),
-    passing: judgements.flatMap((part) => part.passing),
-    notes: judgements.flatMap((part) => part.notes),
-    routine: judgements.flatMap((part) => part.routine ?? []),
-  };
+  return joinJudgements(judgements);
 };
 
 function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
@@ -43,26 +39,26 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
   const local = moves.filter((pod) => pod.localData);
   const named = (some: readonly PodFacts[]) => some.map(namespacedName).join(", ");
   const [evicting, deleting] = [`evict-bare-pods:${name}`, `local-data:${name}`];
-  return [
-    ...(bare.length > 0 && !acknowledged.includes(evicting)
-      ? [
-          new Refusal(
-            "bare-pods",
-            `${name} runs pods that nothing will start again elsewhere (${named(bare)}): move them or let them end, or acknowledge \`${evicting}\``,
-            { about: name, risks: [evicting] },
-          ),
-        ]
-      : []),
-    ...(local.length > 0 && !acknowledged.includes(deleting)
-      ? [
-          new Refusal(
-            "local-data",
-            `${name} runs pods with local data that a drain deletes (${named(local)}): save it or let them end, or acknowledge \`${deleting}\``,
-            { about: name, risks: [deleting] },
-          ),
-        ]
-      : []),
-  ];
+  const refusals: Refusal[] = [];
+  const refuse = (code: RefusalCode, pods: readonly PodFacts[], risk: string, text: string): void => {
+    if (pods.length > 0 && !acknowledged.includes(risk))
+      refusals.push(
+        new Refusal(code, `${name} runs pods ${text}, or acknowledge \`${risk}\``, { about: name, risks: [risk] }),
+      );
+  };
+  refuse(
+    "bare-pods",
+    bare,
+    evicting,
+    `that nothing will start again elsewhere (${named(bare)}): move them or let them end`,
+  );
+  refuse(
+    "local-data",
+    local,
+    deleting,
+    `with local data that a drain deletes (${named(local)}): save it or let them end`,
+  );
+  return refusals;
 }
 
 /** Rehearses the drain. A budget's refusal may pass, once its pods have become ready. */
@@ -70,77 +66,45 @@ function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, c
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${drainInWords(pods)}`;
   const after = leftByEarlierRun(name, world, change);
+  const refusals: Refusal[] = [];
+  const passing: Refusal[] = [];
+  const notes = [note];
+  const judgement = { refusals, passing, notes, routine: [note] };
   if ("unknown" in facts) {
-    if (!pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
-      return { refusals: [], passing: [], notes: [note], routine: [note] };
-    return {
-      refusals: [],
-      passing: [
-        new Refusal(
-          "budgets-unanswered",
-          `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${after}`,
-          { about: name },
-        ),
-      ],
-      notes: [note],
-      routine: [note],
-    };
+    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${after}`;
+    if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
+      passing.push(new Refusal("budgets-unanswered", text, { about: name }));
+    return judgement;
   }
   const counted = pods.filter((pod) => isCountedByJob(pod, facts));
   const { moves, several, blocking, slow } = rehearseDrain(name, pods, facts);
   const unseen = moves.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
-  return {
-    refusals: several.map(
-      ({ pod, budgets = [] }) =>
-        new Refusal(
-          "drain-blocked-for-ever",
-          `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${firstFew(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${after}`,
-          { about: `${name} ${namespacedName(pod)}` },
-        ),
-    ),
-    passing: [
-      ...blocking.map(
-        ({ budget, pods: held }) =>
-          new Refusal(
-            "drain-blocked",
-            `the drain of ${name} would be blocked: the budget ${budgetInWords(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${budgetRemedy(budget)}${after}`,
-            { about: `${name} ${namespacedName(budget)}` },
-          ),
-      ),
-      ...(counted.length > 0
-        ? [
-            new Refusal(
-              "jobs-repeated",
-              `the drain of ${name} would make Jobs do again what is done: ${firstFew(counted.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${after}`,
-              { about: name },
-            ),
-          ]
-        : []),
-      ...(unseen.length > 0
-        ? [
-            new Refusal(
-              "labels-unseen",
-              `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unseen)} were not seen; run this again${after}`,
-              { about: name },
-            ),
-          ]
-        : []),
-    ],
-    routine: [note],
-    notes: [
-      note,
-      ...slow.map(
-        ({ budget, pods: held }) =>
-          `${name}: the budget ${budgetInWords(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
-      ),
-      ...facts.budgets
-        .filter(({ empty, selector, namespace }) => empty && selector === undefined && hasEvictablePod(namespace, pods))
-        .map(
-          (budget) =>
-            `the budget ${namespacedName(budget)} has an empty selector: before policy/v1 that selects no pod, so it protects nothing`,
-        ),
-    ],
-  };
+  for (const { pod, budgets = [] } of several) {
+    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${firstFew(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${after}`;
+    refusals.push(new Refusal("drain-blocked-for-ever", text, { about: `${name} ${namespacedName(pod)}` }));
+  }
+  for (const { budget, pods: held } of blocking) {
+    const text = `the drain of ${name} would be blocked: the budget ${budgetInWords(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${budgetRemedy(budget)}${after}`;
+    passing.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
+  }
+  if (counted.length > 0) {
+    const text = `the drain of ${name} would make Jobs do again what is done: ${firstFew(counted.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${after}`;
+    passing.push(new Refusal("jobs-repeated", text, { about: name }));
+  }
+  if (unseen.length > 0) {
+    const text = `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unseen)} were not seen; run this again${after}`;
+    passing.push(new Refusal("labels-unseen", text, { about: name }));
+  }
+  for (const { budget, pods: held } of slow)
+    notes.push(
+      `${name}: the budget ${budgetInWords(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
+    );
+  for (const budget of facts.budgets)
+    if (budget.empty && budget.selector === undefined && hasEvictablePod(budget.namespace, pods))
+      notes.push(
+        `the budget ${namespacedName(budget)} has an empty selector: before policy/v1 that selects no pod, so it protects nothing`,
+      );
+  return judgement;
 }
 
 /** `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; it leaves …`. */
@@ -181,16 +145,12 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
   refusals: hostNamesIn(change.leaves).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
-    const runs = facts.listeners.length > 0;
-    return runs
-      ? [
-          new Refusal(
-            "node-service-stopped",
-            `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``,
-            { about: name },
-          ),
-        ]
-      : [];
+    if (facts.listeners.length === 0) return [];
+    return new Refusal(
+      "node-service-stopped",
+      `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``,
+      { about: name },
+    );
   }),
 });
 
@@ -203,51 +163,25 @@ export const checkStoredVolumes: PreflightCheck = (world, change) => {
   const judgements = hostNamesIn(change.leaves).flatMap((name): Partial<Judgement>[] => {
     if (!cluster.nodes.some((node) => node.name === name) || isAcceptedGone(name, world, change)) return [];
     const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
-    if ("unknown" in volumes)
-      return [
-        {
-          passing: [
-            new Refusal(
-              "volumes-unanswered",
-              `which volumes lie on ${name} could not be asked (${volumes.unknown}); make \`oc get persistentvolumes\` work first`,
-              { about: name },
-            ),
-          ],
-        },
-      ];
+    if ("unknown" in volumes) {
+      const text = `which volumes lie on ${name} could not be asked (${volumes.unknown}); make \`oc get persistentvolumes\` work first`;
+      return [{ passing: [new Refusal("volumes-unanswered", text, { about: name })] }];
+    }
     const here = volumes.filter(({ host }) => host === name);
     if (servers.length === 0 && here.length === 0) return [];
     const risk = `lost-replicas:${name}`;
+    const [copies, replicas] = [here.filter(({ only }) => only), here.filter(({ only }) => !only)];
     const stored = [
       ...(servers.length > 0 ? [`it runs storage that no drain moves (${firstFew(servers.map(namespacedName))})`] : []),
-      ...volumesInWords(
-        "the only copy of",
-        here.filter(({ only }) => only),
-      ),
-      ...volumesInWords(
-        "perhaps a replica of",
-        here.filter(({ only }) => !only),
-      ),
+      ...volumesInWords("the only copy of", copies),
+      ...volumesInWords("perhaps a replica of", replicas),
     ].join(", ");
-    return change.settings.acknowledge.includes(risk)
-      ? [{ notes: [`${name} takes its share of the cluster's storage with it: ${stored}`] }]
-      : [
-          {
-            refusals: [
-              new Refusal(
-                "replicas-stored",
-                `${name} stores data of the cluster: ${stored}. Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`${risk}\``,
-                { about: name, risks: [risk] },
-              ),
-            ],
-          },
-        ];
+    if (change.settings.acknowledge.includes(risk))
+      return [{ notes: [`${name} takes its share of the cluster's storage with it: ${stored}`] }];
+    const text = `${name} stores data of the cluster: ${stored}. Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`${risk}\``;
+    return [{ refusals: [new Refusal("replicas-stored", text, { about: name, risks: [risk] })] }];
   });
-  return {
-    refusals: judgements.flatMap((part) => part.refusals ?? []),
-    passing: judgements.flatMap((part) => part.passing ?? []),
-    notes: judgements.flatMap((part) => part.notes ?? []),
-  };
+  return joinJudgements(judgements);
 };
 
 const volumesInWords = (what: string, volumes: readonly StoredVolume[]): string[] =>

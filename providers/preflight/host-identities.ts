@@ -1,13 +1,12 @@
 /** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
 import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, RememberedHost, RememberedHosts, World } from "../change/world.ts";
+import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { type HostAddresses, isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
-import { Refusal } from "../text/refusal.ts";
-
-export type { RememberedHosts, RememberedHost };
+import { unlessRefused } from "../text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
 export const changedRisk = { machine: "machine-changed", member: "member-changed" } as const;
@@ -52,12 +51,8 @@ export function undeclaredBalancers(world: World, change: Change, known: Remembe
 /** Reads identities from a state's inputs; an invalid value counts as none. */
 export function identitiesInState(value: unknown): RememberedHosts {
   if (typeof value !== "object" || value === null) return {};
-  return Object.fromEntries(
-    Object.entries(value as Record<string, unknown>).flatMap(([name, identity]) => {
-      if (typeof identity !== "object" || identity === null) return [];
-      const { machine, member, node, left } = identity as Record<string, unknown>;
-      return [[name, validIdentity({ machine, member, node, left })]];
-    }),
+  return mapValues(value as Record<string, unknown>, (identity) =>
+    typeof identity === "object" && identity !== null ? validIdentity({ ...identity }) : undefined,
   );
 }
 /** Keeps the fields that are well-formed. */
@@ -84,21 +79,11 @@ export function currentIdentities(world: World, change: Change): RememberedHosts
     all.map(([name, facts]) => {
       const machine =
         isReachable(facts) && "identity" in facts ? (facts.identity as { machineId: string }).machineId : "";
-      const member = name in hosts ? memberIdOrNone(() => memberOfHost(name, change, members)?.id) : undefined;
+      const member = name in hosts ? unlessRefused(() => memberOfHost(name, change, members)?.id) : undefined;
       const node = name in hosts ? (nodes.get(name) ?? 0) : 0;
       return [name, validIdentity({ machine, member, node: node > 0 ? String(node) : undefined })];
     }),
   );
-}
-
-function memberIdOrNone(ask: () => string | undefined): string | undefined {
-  try {
-    return ask();
-  } catch (error) {
-    // two members fit: that is refused as such
-    if (error instanceof Refusal) return undefined;
-    throw error;
-  }
 }
 
 /** What a master's clock says, in seconds since the epoch. */

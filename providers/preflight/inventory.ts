@@ -7,10 +7,10 @@ import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { allWithRole, withRole } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryPlace } from "../openshift/inventory/facts.ts";
-import { type Inventories, namesInInventory, hostsInGroupOrder } from "../openshift/inventory/files.ts";
-import { renameCommand, straysWithHosts } from "../openshift/inventory/strays.ts";
+import { type Inventories, hostsInGroupOrder, namesInInventory } from "../openshift/inventory/files.ts";
 import { templatedHosts } from "../openshift/inventory/model/host-names.ts";
-import { linesNaming, hostPatterns } from "../retirement-report/leftovers/words.ts";
+import { renameCommand, straysWithHosts } from "../openshift/inventory/strays.ts";
+import { hostPatterns, linesNaming } from "../retirement-report/leftovers/words.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
 
@@ -57,38 +57,25 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
 };
 
 /** What lies beside the inventory and bears on the change. */
-function notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): string[] {
+function* notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unseen = [], through } = inventory;
   const varsPaths = nobodyLeaves(change) ? [] : (orNothing(() => varsOfLeaving(inventory, change)) ?? []);
   const isLeavingVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
-  return [
-    ...(through === undefined ? [] : [`the inventory is ${inventoryPlace(inventory)}, ${through}`]),
-    ...(orNothing(() => strayNotes(inventory)) ?? []),
-    ...(notRead.length === 0
-      ? []
-      : [`Ansible does not read these files of the inventory's folder: ${firstOfList(notRead, 10)}`]),
-    ...(unseen.length === 0
-      ? []
-      : [
-          `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${firstOfList(unseen, 10)}`,
-        ]),
-    ...(inventory.scripts ?? []).map(
-      (path) =>
-        `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`,
-    ),
-    ...(nobodyLeaves(change) ? [] : (orNothing(() => notesAfterEdit(inventory, world, change)) ?? [])),
-    ...(change.settings.inventory.moveHostVars ? [] : varsPaths).map(
-      (path) =>
-        `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`,
-    ),
-    ...named
-      .filter(({ path }) => !isLeavingVars(path))
-      .map(
-        ({ path, lines }) =>
-          `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`,
-      ),
-  ];
+  if (through !== undefined) yield `the inventory is ${inventoryPlace(inventory)}, ${through}`;
+  yield* orNothing(() => strayNotes(inventory)) ?? [];
+  if (notRead.length > 0)
+    yield `Ansible does not read these files of the inventory's folder: ${firstOfList(notRead, 10)}`;
+  if (unseen.length > 0)
+    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${firstOfList(unseen, 10)}`;
+  for (const path of inventory.scripts ?? [])
+    yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
+  if (!nobodyLeaves(change)) yield* orNothing(() => notesAfterEdit(inventory, world, change)) ?? [];
+  for (const path of change.settings.inventory.moveHostVars ? [] : varsPaths)
+    yield `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`;
+  for (const { path, lines } of named)
+    if (!isLeavingVars(path))
+      yield `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`;
 }
 
 /** Backups and the like that bring hosts back with the next playbook. */
@@ -114,11 +101,8 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
     const { whole } = hostPatterns(name, identityOf(name, change).addresses, hosts);
     return after.files.flatMap(({ path, text }) => {
       const lines = linesNaming(text, whole);
-      return lines.length === 0
-        ? []
-        : [
-            `${path} still names ${name} afterwards, in line ${firstOfList(lines.map(String), 10)}: look whether that is still right`,
-          ];
+      if (lines.length === 0) return [];
+      return `${path} still names ${name} afterwards, in line ${firstOfList(lines.map(String), 10)}: look whether that is still right`;
     });
   });
   return [...mentions, ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`)];

@@ -3,18 +3,17 @@
  * checks lie in files named after the sections of docs/refusals.md. A host that is not the one meant is reported alone,
  * since any other refusal would be about the wrong host. Work that an interrupted run has done is never a reason.
  */
-import { type Judgement, type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
-import type { Change, World } from "../change/world.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
+import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { etcdHealth } from "../etcd-membership/health.ts";
-import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
 import { checkDrains, checkNodeServices, checkStoredVolumes } from "./drain.ts";
 import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "./etcd/members.ts";
 import { checkQuorum } from "./etcd/quorum.ts";
-import type { RememberedHosts } from "./host-identities.ts";
 import { checkInventory } from "./inventory.ts";
 import { checkAdoption, checkNodeNames } from "./list-of-masters/adoption.ts";
 import { checkListChange } from "./list-of-masters/changed-list.ts";
@@ -92,28 +91,21 @@ export function judgeChange(
   ];
   const results = checks.map((check) => runCheck(check.name, () => check(world, change, before)));
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
-  const refusals = withoutDoubles(results.flatMap((result) => result.refusals ?? []));
-  const passing = withoutDoubles(results.flatMap((result) => result.passing ?? []));
+  const all = joinJudgements(results);
+  const [refusals, passing] = [withoutDoubles(all.refusals), withoutDoubles(all.passing)];
   const isPassing = isElectingLeader(world, change);
   return {
+    ...all,
     refusals: isPassing ? [] : refusals,
     passing: isPassing ? [...refusals, ...passing] : passing,
-    notes: [...new Set(results.flatMap((result) => result.notes ?? []))],
-    routine: results.flatMap((result) => result.routine ?? []),
-    left: results.flatMap((result) => result.left ?? []),
+    notes: [...new Set(all.notes)],
   };
 }
 
 /** A killed run may just have stopped etcd's leader. Until another is elected, any refusal may be due to that. */
 const isElectingLeader = (world: World, { stays, leaves }: Change): boolean =>
-  hostNamesIn(leaves).some((name) => {
-    const facts = world.hosts[name];
-    return isReachable(facts) && facts.disabledPods.includes("etcd.yaml");
-  }) &&
-  hostNamesIn(withRole(stays, "master")).some((name) => {
-    const facts = world.hosts[name];
-    return isReachable(facts) && facts.etcd?.healthy === false;
-  });
+  Object.keys(leaves).some((name) => ifReachable(world.hosts[name])?.disabledPods.includes("etcd.yaml")) &&
+  stayingMasters({ stays }).some((name) => ifReachable(world.hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */
 function runCheck(name: string, check: () => Partial<Judgement>): Partial<Judgement> {

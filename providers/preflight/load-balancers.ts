@@ -1,5 +1,5 @@
 /** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
-import { type Judgement, type PreflightCheck, hostNamesIn, orNothing } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, hostNamesIn, joinJudgements, orNothing } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { bindsFor } from "../openshift/haproxy/binds.ts";
@@ -16,9 +16,9 @@ import {
   isRowOf,
   servedAlone,
 } from "../openshift/haproxy/switch.ts";
-import { isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { ifReachable, isReachable, typedEntries } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -26,48 +26,27 @@ import { brokenHosts } from "./broken-hosts.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { api } = brokenHosts(world, change);
-  const judgements = typedEntries(world.balancers).map(([name, facts]) =>
-    isReachable(facts)
-      ? judgeLoadBalancer(name, facts, change, api)
-      : {
-          refusals: [
-            new Refusal("balancer-unreachable", `the load balancer ${name} cannot be reached: ${facts.unreachable}`, {
-              about: name,
-            }),
-          ],
-          passing: [],
-          notes: [],
-        },
-  );
-  return {
-    refusals: judgements.flatMap((entry) => entry.refusals),
-    passing: judgements.flatMap((entry) => entry.passing),
-    notes: [...judgements.flatMap((entry) => entry.notes), ...commandPoolNotes(change)],
-  };
+  const judgements = Object.entries(world.balancers).map(([name, facts]) => {
+    if (isReachable(facts)) return judgeLoadBalancer(name, facts, change, api);
+    const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
+    return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
+  });
+  return joinJudgements([...judgements, { notes: commandPoolNotes(change) }]);
 };
 
 /** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */
 export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }) => {
-  const ports = new Set(
-    hostNamesIn(withRole(stays, "master")).flatMap((name) => {
-      const facts = hosts[name];
-      return isReachable(facts) ? [facts.apiPort] : [];
-    }),
-  );
-  const [port] = ports;
-  return {
-    refusals: typedEntries(settings.loadBalancers).flatMap(([name, entry]) =>
-      entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)
-        ? []
-        : [
-            new Refusal(
-              "api-port-wrong",
-              `${name}: its command is told servers at port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
-              { about: name },
-            ),
-          ],
-    ),
-  };
+  const ports = new Set(stayingMasters({ stays }).flatMap((name) => ifReachable(hosts[name])?.apiPort ?? []));
+  const refusals = Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
+    const [port] = ports;
+    if (entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)) return [];
+    return new Refusal(
+      "api-port-wrong",
+      `${name}: its command is told servers at port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
+      { about: name },
+    );
+  });
+  return { refusals };
 };
 
 /** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
@@ -118,37 +97,24 @@ export function judgeLoadBalancer(
     (row) => /^DOWN/.test(row.status) && working.some((entry) => isRowOf(row, entry)),
   );
   const api = apiThroughBalancer(settings, facts);
-  return {
-    refusals: facts.valid
-      ? []
-      : [
-          new Refusal(
-            "haproxy-invalid",
-            `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.validSeen}; repair it first`,
-            { about: name },
-          ),
-        ],
-    passing: [
-      ...down.map(
-        (row) =>
-          new Refusal(
-            "server-down",
-            `${name}: the server ${row.backend}/${row.server} of a master that stays is ${row.status}; repair it first`,
-            { about: `${name} ${row.backend}/${row.server}` },
-          ),
+  const refusals: Refusal[] = [];
+  if (!facts.valid) {
+    const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.validSeen}; repair it first`;
+    refusals.push(new Refusal("haproxy-invalid", text, { about: name }));
+  }
+  const passing = down.map(
+    (row) =>
+      new Refusal(
+        "server-down",
+        `${name}: the server ${row.backend}/${row.server} of a master that stays is ${row.status}; repair it first`,
+        { about: `${name} ${row.backend}/${row.server}` },
       ),
-      ...(facts.listening && (facts.through.ready || broken.size === identities.length)
-        ? []
-        : [
-            new Refusal(
-              "api-not-through",
-              `${name}: the API does not answer through it at ${api} (${facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port"}${boundElsewhere(facts, identities, api)}): repair it first, or name where it does in openshift-masters:loadBalancers.${name}.api`,
-              { about: name },
-            ),
-          ]),
-    ],
-    notes: [...maintainedServerNotes(name, facts, entries), ...reloadNotes(name, facts)],
-  };
+  );
+  if (!facts.listening || (!facts.through.ready && broken.size !== identities.length)) {
+    const text = `${name}: the API does not answer through it at ${api} (${facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port"}${boundElsewhere(facts, identities, api)}): repair it first, or name where it does in openshift-masters:loadBalancers.${name}.api`;
+    passing.push(new Refusal("api-not-through", text, { about: name }));
+  }
+  return { refusals, passing, notes: [...maintainedServerNotes(name, facts, entries), ...reloadNotes(name, facts)] };
 }
 
 /** Where haproxy takes the requests to the masters, as the files say, if that is elsewhere. */
@@ -168,26 +134,18 @@ const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entr
     );
 
 /** Warns where a reload cannot be proved by statistics, or may drop connections. */
-function reloadNotes(name: string, facts: BalancerFacts): string[] {
+function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   // measured with 2.6; that older workers do it without `expose-fd listeners` could not be shown
   const says = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
   const works = facts.workers || says(/^\s*master-worker\b/m);
   const byWorkers = works && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
   const handsOver = byWorkers || says(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
-  return [
-    ...(facts.stats === undefined
-      ? [
-          `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`,
-        ]
-      : []),
-    ...(/^1\.[0-7]\b/.test(facts.version)
-      ? [`${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`]
-      : handsOver
-        ? []
-        : [
-            `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${works ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`,
-          ]),
-  ];
+  if (facts.stats === undefined)
+    yield `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`;
+  if (/^1\.[0-7]\b/.test(facts.version))
+    yield `${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`;
+  else if (!handsOver)
+    yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${works ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
 }
 
 /** Pools that one staying master serves alone, once the others are out: a restart of its API silences them. */

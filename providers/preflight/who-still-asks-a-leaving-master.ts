@@ -1,6 +1,7 @@
 /** What still names the leaving hosts: a kubeconfig that leads to one is refused, anything else gives a note. */
 import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
+import { groupBy } from "../openshift/haproxy/lines.ts";
 import { isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { findingsInWords, unsearchedPlaces } from "../retirement-report/findings-in-words.ts";
 import { isLeftToPeople, leftoverFindings } from "../retirement-report/findings.ts";
@@ -63,8 +64,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
 /** Where nobody but the administrator takes the names out: `/etc/hosts names it on 6 hosts (line 8)`. */
 function placesLeft(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
-  return [...new Set(left.map(({ what }) => what))].map((what) => {
-    const some = left.filter((finding) => finding.what === what);
+  return [...groupBy(left, ({ what }) => what)].map(([what, some]) => {
     const hosts = [...new Set(some.map(({ on }) => on))];
     const lines = [...new Set(some.flatMap((finding) => finding.lines))].map(String);
     const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
@@ -77,8 +77,8 @@ function leavingHostInWords(leaving: string, some: readonly Finding[]): { mended
   const types = [...new Set(some.flatMap(({ outcome }) => (isLeftToPeople(outcome) ? [] : [outcome.fixedBy])))];
   const fixed = types.map((type) => {
     const mended = some.filter(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === type);
-    const places = [...new Set(mended.map(({ what }) => what))].map((what) => {
-      const on = [...new Set(mended.filter((finding) => finding.what === what).map((finding) => finding.on))];
+    const places = [...groupBy(mended, ({ what }) => what)].map(([what, findings]) => {
+      const on = [...new Set(findings.map((finding) => finding.on))];
       return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
     });
     return `${type} (${firstOfList(places, 4)})`;

@@ -4,7 +4,8 @@ import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../..
 import { memberOfHost, membersFitting, stayingEtcd } from "../../change/members.ts";
 import type { Change, World } from "../../change/world.ts";
 import { snapshotEndpoint } from "../../etcd-snapshot/plan.ts";
-import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
+import type { ListedMember } from "../../openshift/etcd/answers.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
 import { allWithRole, hasRole, isEtcdApart, withRole } from "../../openshift/host/roles.ts";
 import { clientUrls } from "../../openshift/master/config.ts";
@@ -44,14 +45,14 @@ const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
 export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 
 /** What is wrong with the member of a host that stays. */
-export function refuseIllMember(
+export function* refuseIllMember(
   name: string,
   world: World,
   change: Change,
   before: HostAddresses | undefined,
-): Refusal[] {
+): Generator<Refusal> {
   const facts = world.hosts[name];
-  if (!isReachable(facts)) return [];
+  if (!isReachable(facts)) return;
   const { etcd, etcdSeen, files, readiness } = facts;
   const members = stayingEtcd(world, change)?.etcd.members;
   // other refusals cover an etcd that is down, and a member that never started
@@ -67,31 +68,30 @@ export function refuseIllMember(
     !isEtcdApart(change.stays) && etcd === undefined && files.etcdConf === undefined
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
       : "";
-  return [
-    ...(etcd?.healthy === true || isReported
-      ? []
-      : [
-          new Refusal(
-            "member-ill",
-            `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${needed}; repair it first${orRetireInstead(world, change, before)}${apart}`,
-            { about: name },
-          ),
-        ]),
-    ...(files.etcdConf === undefined
-      ? [
-          new Refusal(
-            "etcd-conf-missing",
-            `${name}: ${masterPaths.etcdConf} is not there: is this a ${hasRole(change.stays, name, "master") ? "master of OpenShift 3.11" : "host of etcd"}?`,
-            { about: name },
-          ),
-        ]
-      : []),
-  ];
+  if (etcd?.healthy !== true && !isReported)
+    yield new Refusal(
+      "member-ill",
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${needed}; repair it first${orRetireInstead(world, change, before)}${apart}`,
+      { about: name },
+    );
+  if (files.etcdConf === undefined)
+    yield new Refusal(
+      "etcd-conf-missing",
+      `${name}: ${masterPaths.etcdConf} is not there: is this a ${hasRole(change.stays, name, "master") ? "master of OpenShift 3.11" : "host of etcd"}?`,
+      { about: name },
+    );
 }
 
-export const checkMembers: PreflightCheck = (world, change, before) => {
+export const checkMembers: PreflightCheck = (world, change, before) => ({
+  refusals: [...refuseMembers(world, change, before)],
+});
+
+function* refuseMembers(world: World, change: Change, before: HostAddresses | undefined): Generator<Refusal> {
   const view = stayingEtcd(world, change);
-  if (view === undefined) return { refusals: refuseSilentEtcd(world, change) };
+  if (view === undefined) {
+    yield* refuseSilentEtcd(world, change);
+    return;
+  }
   const hosts = allWithRole(change, "etcd");
   const list = view.etcd.members;
   const known = new Map(
@@ -100,65 +100,38 @@ export const checkMembers: PreflightCheck = (world, change, before) => {
     ),
   );
   const reported = membersToldOf(world, change, before);
-  const differing = hostNamesIn(withRole(change.stays, "etcd")).filter((name) => {
-    const facts = world.hosts[name];
-    return (
-      isReachable(facts) &&
-      facts.etcd !== undefined &&
-      facts.etcd.members
-        .map((member) => member.id)
-        .toSorted()
-        .join() !==
-        list
-          .map((member) => member.id)
-          .toSorted()
-          .join()
-    );
-  });
-  return {
-    refusals: [
-      ...list
-        .filter((member) => !known.has(member.id) && !reported.has(member.id))
-        .map(
-          (member) =>
-            new Refusal(
-              "member-undeclared",
-              `etcd has a member that is not declared: ${member.id} (${member.name || "unstarted"}, ${member.peerURLs.join(" ")}): declare its master, or its host in openshift-masters:etcd.hosts if it is none, or remove it by hand`,
-              { about: member.id },
-            ),
-        ),
-      ...list
-        .filter((member) => !member.started && hasRole(change.stays, known.get(member.id) ?? "", "etcd"))
-        .map(
-          (member) =>
-            new Refusal(
-              "member-unstarted",
-              `the etcd member ${member.id} of ${known.get(member.id) ?? ""} has never started: start or remove it first`,
-              { about: member.id },
-            ),
-        ),
-      ...hostNamesIn(withRole(change.stays, "etcd"))
-        .filter((name) => membersFitting(name, change, list).length === 0)
-        .map(
-          (name) =>
-            new Refusal(
-              "member-missing",
-              `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, then \`pulumi up\` adopts it${isDisabledMaster(world, name) ? "; or, as its API's manifest is in disabled/ like that of a retired master, delete its line" : ""}`,
-              { about: name },
-            ),
-        ),
-      ...differing.map(
-        (name) =>
-          new Refusal(
-            "members-disagree",
-            `${name} sees other etcd members than ${view.host} does: wait until the cluster agrees, and run this again`,
-            { about: name },
-          ),
-      ),
-      ...hostNamesIn(hosts).flatMap((name) => refusalsFrom(() => memberOfHost(name, change, list))),
-    ],
-  };
-};
+  const staying = Object.keys(withRole(change.stays, "etcd"));
+  for (const member of list)
+    if (!known.has(member.id) && !reported.has(member.id))
+      yield new Refusal(
+        "member-undeclared",
+        `etcd has a member that is not declared: ${member.id} (${member.name || "unstarted"}, ${member.peerURLs.join(" ")}): declare its master, or its host in openshift-masters:etcd.hosts if it is none, or remove it by hand`,
+        { about: member.id },
+      );
+  for (const member of list)
+    if (!member.started && hasRole(change.stays, known.get(member.id) ?? "", "etcd"))
+      yield new Refusal(
+        "member-unstarted",
+        `the etcd member ${member.id} of ${known.get(member.id) ?? ""} has never started: start or remove it first`,
+        { about: member.id },
+      );
+  for (const name of staying)
+    if (membersFitting(name, change, list).length === 0)
+      yield new Refusal(
+        "member-missing",
+        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, then \`pulumi up\` adopts it${isDisabledMaster(world, name) ? "; or, as its API's manifest is in disabled/ like that of a retired master, delete its line" : ""}`,
+        { about: name },
+      );
+  const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
+  for (const name of staying)
+    if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? list).join() !== idsOf(list).join())
+      yield new Refusal(
+        "members-disagree",
+        `${name} sees other etcd members than ${view.host} does: wait until the cluster agrees, and run this again`,
+        { about: name },
+      );
+  for (const name of Object.keys(hosts)) yield* refusalsFrom(() => memberOfHost(name, change, list));
+}
 
 /** One refusal for all silent members; unreachable hosts have their own. */
 function refuseSilentEtcd(world: World, change: Change): Refusal[] {
@@ -166,14 +139,8 @@ function refuseSilentEtcd(world: World, change: Change): Refusal[] {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
   });
-  return errors.length === 0
-    ? []
-    : [
-        new Refusal(
-          "etcd-down",
-          `no master that stays could say who the etcd members are, since no member answers there (${firstOfList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`,
-        ),
-      ];
+  const text = `no master that stays could say who the etcd members are, since no member answers there (${firstOfList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`;
+  return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
 }
 
 const isDisabledMaster = (world: World, name: string): boolean => {

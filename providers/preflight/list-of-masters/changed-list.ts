@@ -1,11 +1,11 @@
 /** Refused changes of the list: masters added and removed at once, a new address, a retired master's line put back. */
 import { type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
-import type { Change, World } from "../../change/world.ts";
+import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
 import { hasRole, withRole } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { type RememberedHosts, isNewMaster } from "../host-identities.ts";
+import { isNewMaster } from "../host-identities.ts";
 
 export const checkListChange: PreflightCheck = (_world, change, before) => {
   if (before === undefined) return {};
@@ -14,26 +14,17 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   const moved = hostNamesIn(withRole(change.stays, "master")).filter(
     (name) => name in before && before[name] !== change.stays[name]?.address,
   );
-  return {
-    refusals: [
-      ...(added.length > 0 && removed.length > 0
-        ? [
-            new Refusal(
-              "added-and-removed",
-              `masters are added (${added.join(", ")}) and removed (${removed.join(", ")}) in one change: do one, \`pulumi up\`, then the other`,
-            ),
-          ]
-        : []),
-      ...moved.map(
-        (name) =>
-          new Refusal(
-            "address-changed",
-            `the address of ${name} changes from ${before[name] ?? ""} to ${change.stays[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
-            { about: name },
-          ),
+  const refusals = moved.map(
+    (name) =>
+      new Refusal(
+        "address-changed",
+        `the address of ${name} changes from ${before[name] ?? ""} to ${change.stays[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
+        { about: name },
       ),
-    ],
-  };
+  );
+  const both = `masters are added (${added.join(", ")}) and removed (${removed.join(", ")}) in one change: do one, \`pulumi up\`, then the other`;
+  if (added.length > 0 && removed.length > 0) refusals.unshift(new Refusal("added-and-removed", both));
+  return { refusals };
 };
 
 /** A retired master's line does not make it a master again. Any other refusal would only follow from this one. */
@@ -48,13 +39,11 @@ export function refuseDeclaredAgain(
       return [];
     const { left } = known[name] ?? {};
     const when = left === undefined ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
-    return [
-      new Refusal(
-        "declared-again",
-        `${name} was retired ${when}, and its line alone does not make it a master again: delete the line and run \`pulumi up\`; or wipe the host, let openshift-ansible set it up as a new master, and declare it then (docs/retired-host.md#when-it-comes-back)`,
-        { about: name },
-      ),
-    ];
+    return new Refusal(
+      "declared-again",
+      `${name} was retired ${when}, and its line alone does not make it a master again: delete the line and run \`pulumi up\`; or wipe the host, let openshift-ansible set it up as a new master, and declare it then (docs/retired-host.md#when-it-comes-back)`,
+      { about: name },
+    );
   });
 }
 

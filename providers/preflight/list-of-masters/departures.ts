@@ -6,10 +6,16 @@
  * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
-import type { Change, Foothold, World } from "../../change/world.ts";
+import type { Change, Foothold, RememberedHost, World } from "../../change/world.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import { type HostAddresses, type Unreachable, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import {
+  type HostAddresses,
+  type Unreachable,
+  ifReachable,
+  isReachable,
+  typedEntries,
+} from "../../openshift/host/facts.ts";
 import { identityOf } from "../../openshift/host/identity.ts";
 import { addressesOf, asMasters, withRole } from "../../openshift/host/roles.ts";
 import { namesInInventory } from "../../openshift/inventory/files.ts";
@@ -20,7 +26,6 @@ import {
   type ClusterTrace,
   type IdentityKind,
   type LastUp,
-  type RememberedHost,
   clusterTraceOf,
   differingMachine,
   isTraceUnknown,
@@ -86,12 +91,10 @@ function refuseOldState(
   before: HostAddresses,
 ): Refusal[] {
   const gone = verdicts.flatMap(([name, { is }]) => (name in before && is !== "leaving" ? [name] : []));
-  const whole = verdicts.flatMap(([name, { is }]) => {
-    const facts = world.hosts[name];
-    return name in before && is === "leaving" && isReachable(facts) && facts.pods.includes("apiserver.yaml")
-      ? [name]
-      : [];
-  });
+  const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") === true;
+  const whole = verdicts.flatMap(([name, { is }]) =>
+    name in before && is === "leaving" && hasApi(name) ? [name] : [],
+  );
   if (gone.length === 0 || whole.length === 0) return [];
   const lines = whole.map((name) => `\`${name}: { address: ${change.leaves[name]?.address ?? ""} }\``).join(", ");
   return [
@@ -129,14 +132,9 @@ function judgeDeparture(name: string, world: World, change: Change, memory: Last
   if (isTraceUnknown(world, change)) return { is: "leaving" };
   if (other !== undefined && works) {
     const why = `${name} (${address}) ${isNow ? "was a master of the last `pulumi up`" : "has left"}, and what works there now is another: ${other.text}`;
-    return isNow
-      ? {
-          is: "refused",
-          why: new Refusal("master-replaced", `${why}. ${replacementRemedy(name, change, other.risks)}`, {
-            about: name,
-          }),
-        }
-      : { is: "over", why };
+    if (!isNow) return { is: "over", why };
+    const remedy = replacementRemedy(name, change, other.risks);
+    return { is: "refused", why: new Refusal("master-replaced", `${why}. ${remedy}`, { about: name }) };
   }
   if (works) return { is: "leaving" };
   const tenant = otherNodeThere(trace, world, address);
@@ -216,15 +214,12 @@ function declaredOnMachine(world: World, { stays }: Change, machine: string | un
 export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
   Object.keys(change.leaves).flatMap((name) => {
     const taker = successorOf(name, change);
-    return taker === undefined
-      ? []
-      : [
-          new Refusal(
-            "taken-from-declared",
-            `${name} leaves, and ${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}: one of the two lines is wrong; correct it`,
-            { about: name },
-          ),
-        ];
+    if (taker === undefined) return [];
+    return new Refusal(
+      "taken-from-declared",
+      `${name} leaves, and ${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}: one of the two lines is wrong; correct it`,
+      { about: name },
+    );
   });
 
 const refuseRenamed = (name: string, address: string, taker: Successor): Refusal =>

@@ -68,11 +68,8 @@ const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*
 export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, settings }) => ({
   notes: settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
-    return hasRole(stays, name, "master")
-      ? [
-          `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or nobody is asked when it leaves`,
-        ]
-      : [];
+    if (!hasRole(stays, name, "master")) return [];
+    return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or nobody is asked when it leaves`;
   }),
 });
 

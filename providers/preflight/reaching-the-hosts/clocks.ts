@@ -1,5 +1,6 @@
 /** Clocks of masters and hosts of etcd that are wrong. */
-import { type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
+import type { PreflightCheck } from "../../change/judgement.ts";
+import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
 import { type ClockDifference, isReachable, typedEntries } from "../../openshift/host/facts.ts";
 import { allWithRole } from "../../openshift/host/roles.ts";
@@ -14,18 +15,9 @@ export const mostClockDifference = 60;
 /** A refusal if a host leaves, otherwise a note. The uncertainty of a slow answer counts in the host's favour. */
 export const checkClocks: PreflightCheck = (world, change) => {
   const wrong = wrongClocks(world, change);
-  return hostNamesIn(change.leaves).length > 0
-    ? {
-        refusals: wrong.map(
-          ({ name, text }) =>
-            new Refusal(
-              "clock-wrong",
-              `${text}; set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it`,
-              { about: name },
-            ),
-        ),
-      }
-    : { notes: wrong.map(({ text }) => text) };
+  if (nobodyLeaves(change)) return { notes: wrong.map(({ text }) => text) };
+  const remedy = "set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it";
+  return { refusals: wrong.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })) };
 };
 
 function wrongClocks(world: World, change: Change): { name: string; text: string }[] {

@@ -3,7 +3,7 @@ import { type PreflightCheck, hostNamesIn, trueUnlessRefused } from "../../chang
 import { memberOfHost, stayingEtcd } from "../../change/members.ts";
 import { isLeftInCluster } from "../../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../../change/world.ts";
-import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
 import { asMasters, hasRole, withRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -12,95 +12,82 @@ import { brokenHosts, orRetireInstead } from "../broken-hosts.ts";
 import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
-  refusals: [
-    ...hostNamesIn(withRole(change.stays, "master", "etcd")).flatMap((name) => {
-      const facts = world.hosts[name];
-      const isMaster = hasRole(change.stays, name, "master");
-      if (facts === undefined || !isReachable(facts))
-        return [
-          new Refusal(
-            "host-unreachable",
-            `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}`,
-            { about: name },
-          ),
-        ];
-      return [
-        ...(hasRole(change.stays, name, "etcd") ? refuseIllMember(name, world, change, before) : []),
-        ...facts.unreadable.map(
-          (why) =>
-            new Refusal("file-unreadable", `${name}: ${why}, so it cannot be edited`, { about: `${name} ${why}` }),
-        ),
-        ...(isMaster && facts.files.masterConfig === undefined
-          ? [
-              new Refusal(
-                "master-config-missing",
-                `${name}: ${masterPaths.masterConfig} is not there: is this a master of OpenShift 3.11?`,
-                { about: name },
-              ),
-            ]
-          : []),
-        ...refuseSharedMachine(world, name, change),
-      ];
-    }),
-  ],
+  refusals: Object.keys(withRole(change.stays, "master", "etcd")).flatMap((name) => [
+    ...refuseStayingHost(name, world, change, before),
+  ]),
   passing: hostNamesIn(withRole(change.stays, "master")).flatMap((name) => {
     const facts = world.hosts[name];
     // a master whose etcd is ill is refused for that
     if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
-    return [
-      new Refusal("api-not-ready", `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`, {
+    return new Refusal(
+      "api-not-ready",
+      `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`,
+      {
         about: name,
-      }),
-    ];
+      },
+    );
   }),
 });
 
+function* refuseStayingHost(
+  name: string,
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+): Generator<Refusal> {
+  const facts = world.hosts[name];
+  const isMaster = hasRole(change.stays, name, "master");
+  if (!isReachable(facts)) {
+    yield new Refusal(
+      "host-unreachable",
+      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}`,
+      { about: name },
+    );
+    return;
+  }
+  if (hasRole(change.stays, name, "etcd")) yield* refuseIllMember(name, world, change, before);
+  for (const why of facts.unreadable)
+    yield new Refusal("file-unreadable", `${name}: ${why}, so it cannot be edited`, { about: `${name} ${why}` });
+  if (isMaster && facts.files.masterConfig === undefined)
+    yield new Refusal(
+      "master-config-missing",
+      `${name}: ${masterPaths.masterConfig} is not there: is this a master of OpenShift 3.11?`,
+      { about: name },
+    );
+  yield* refuseSharedMachine(world, name, change);
+}
+
 /** Two names with one machine id. Of two staying hosts, the first in the alphabet reports the pair. */
 function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
-  const own = world.hosts[name];
-  const id = isReachable(own) ? own.identity.machineId : "";
+  const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
   const staying = withRole(change.stays, "master", "etcd");
-  return typedEntries(world.hosts).flatMap(([other, facts]) =>
-    other !== name &&
-    (other > name || !(other in staying)) &&
-    id !== "" &&
-    isReachable(facts) &&
-    facts.identity.machineId === id
-      ? [
-          new Refusal(
-            "one-machine",
-            `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,
-            { about: `${name} ${other}` },
-          ),
-        ]
-      : [],
-  );
+  return Object.entries(world.hosts).flatMap(([other, facts]) => {
+    const isPair = other !== name && (other > name || !(other in staying));
+    if (!isPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
+    return new Refusal(
+      "one-machine",
+      `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,
+      { about: `${name} ${other}` },
+    );
+  });
 }
 
 export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
-  const silent = hostNamesIn(change.leaves).flatMap((name) => {
+  const refusals: Refusal[] = [];
+  const notes: string[] = [];
+  for (const name of Object.keys(change.leaves)) {
     const facts = world.hosts[name];
-    if (facts === undefined || isReachable(facts) || isAcceptedGone(name, world, change)) return [];
-    return [{ name, why: facts.unreachable, needed: isStillNamed(name, world, change, before) }];
-  });
-  return {
-    refusals: silent
-      .filter(({ needed }) => needed)
-      .map(
-        ({ name, why }) =>
-          new Refusal(
-            "leaving-unreachable",
-            `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`,
-            { about: name, risks: [`host-gone:${name}`] },
-          ),
-      ),
-    notes: silent
-      .filter(({ name, needed }) => !needed && name in (before ?? {}))
-      .map(
-        ({ name, why }) =>
-          `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, as a state that is older than that cannot know`,
-      ),
-  };
+    if (facts === undefined || isReachable(facts) || isAcceptedGone(name, world, change)) continue;
+    const why = facts.unreachable;
+    if (isStillNamed(name, world, change, before)) {
+      const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`;
+      refusals.push(new Refusal("leaving-unreachable", text, { about: name, risks: [`host-gone:${name}`] }));
+    } else if (name in (before ?? {}))
+      notes.push(
+        `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, as a state that is older than that cannot know`,
+      );
+  }
+  return { refusals, notes };
 };
 
 /** A host that was retired earlier need not answer any more, once neither etcd nor the cluster knows it. */

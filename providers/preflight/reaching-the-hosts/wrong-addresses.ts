@@ -32,13 +32,11 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
     );
     if (other === undefined) return [];
     const at = change.logIns?.[name]?.sshAddress ?? address;
-    return [
-      new Refusal(
-        "addresses-mixed-up",
-        `the host that answers for ${name} at ${at} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
-        { about: name },
-      ),
-    ];
+    return new Refusal(
+      "addresses-mixed-up",
+      `the host that answers for ${name} at ${at} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
+      { about: name },
+    );
   });
 }
 
@@ -50,13 +48,11 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
     const candidates = nodes.map(
       (node) => `${escapeControls(node.name)} (${node.address ?? "no address"}, ${node.ready ? "Ready" : "NotReady"})`,
     );
-    return [
-      new Refusal(
-        "node-ambiguous",
-        `${name} may be any of ${nodes.length} Nodes: ${candidates.join(", ")}; \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
-        { about: name },
-      ),
-    ];
+    return new Refusal(
+      "node-ambiguous",
+      `${name} may be any of ${nodes.length} Nodes: ${candidates.join(", ")}; \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
+      { about: name },
+    );
   });
 
 /** A declared address belongs to another Node, or a leaving host's Node has a name that the state never learnt. */
@@ -69,15 +65,12 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
     );
     const isKnown =
       node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
-    return isKnown || hasRole(stays, node.name, "master", "node")
-      ? []
-      : [
-          new Refusal(
-            "node-name-unlearnt",
-            `${name} leaves, and the cluster has its address, ${address}, under another name, ${escapeControls(node.name)}: put its line back and run \`pulumi up\`, which learns that name; then delete the line again`,
-            { about: name },
-          ),
-        ];
+    if (isKnown || hasRole(stays, node.name, "master", "node")) return [];
+    return new Refusal(
+      "node-name-unlearnt",
+      `${name} leaves, and the cluster has its address, ${address}, under another name, ${escapeControls(node.name)}: put its line back and run \`pulumi up\`, which learns that name; then delete the line again`,
+      { about: name },
+    );
   });
   const wrong = typedEntries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
     const nodeAddress = nodeAddressOf(cluster, name);
@@ -86,13 +79,11 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       ({ name: nodeName, address = "" }) => nodeName !== name && isSameAddress(address, declared),
     );
     if (other === undefined) return [];
-    return [
-      new Refusal(
-        "address-of-another",
-        `the address that is declared for ${name}, ${declared}, is that of ${other.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
-        { about: name },
-      ),
-    ];
+    return new Refusal(
+      "address-of-another",
+      `the address that is declared for ${name}, ${declared}, is that of ${other.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
+      { about: name },
+    );
   });
   return [...wrong, ...unlearnt];
 }
@@ -106,14 +97,11 @@ export function refuseUnknownAddresses({ cluster }: World, { stays }: Change): R
   return typedEntries(withRole(stays, "master")).flatMap(([name, declared]) => {
     const nodeAddress = nodeAddressOf(cluster, name);
     const isKnown = isServed(declared) || nodes.some(({ address = "" }) => isSameAddress(address, declared));
-    return isKnown || !isServed(nodeAddress)
-      ? []
-      : [
-          new Refusal(
-            "address-unknown",
-            `the cluster has ${name} at ${nodeAddress}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }\``,
-            { about: name },
-          ),
-        ];
+    if (isKnown || !isServed(nodeAddress)) return [];
+    return new Refusal(
+      "address-unknown",
+      `the cluster has ${name} at ${nodeAddress}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }\``,
+      { about: name },
+    );
   });
 }

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Change, World } from "../../../providers/change/world.ts";
+import type { Change, RememberedHosts, World } from "../../../providers/change/world.ts";
 import { isReachable, typedEntries } from "../../../providers/openshift/host/facts.ts";
 import {
   type LastUp,
-  type RememberedHosts,
   currentIdentities,
   identitiesInState,
   identitiesToKeep,

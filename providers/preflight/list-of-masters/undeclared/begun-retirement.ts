@@ -11,7 +11,7 @@ import { canonicalAddress, mayBeSameHost } from "../../../openshift/host/address
 import { isReachable, typedEntries } from "../../../openshift/host/facts.ts";
 import { withRole } from "../../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../../openshift/master/facts.ts";
-import { Refusal } from "../../../text/refusal.ts";
+import { unlessRefused } from "../../../text/refusal.ts";
 import type { UndeclaredHost } from "./hosts.ts";
 
 /** Its API's manifest lies in `disabled/`: the first thing on the host itself that a retirement does. */
@@ -84,11 +84,4 @@ export function isRetirementBegun(
   return isApiDisabled(host) && left;
 }
 
-function isCertain(ask: () => boolean): boolean {
-  try {
-    return ask();
-  } catch (error) {
-    if (error instanceof Refusal) return false;
-    throw error;
-  }
-}
+const isCertain = (ask: () => boolean): boolean => unlessRefused(ask) ?? false;

@@ -15,7 +15,7 @@ import { pythonString } from "../../../openshift/inventory/model/host-names.ts";
 import { variableOf } from "../../../openshift/inventory/model/resolve.ts";
 import { clientUrls } from "../../../openshift/master/config.ts";
 import type { MasterFacts } from "../../../openshift/master/facts.ts";
-import { Refusal } from "../../../text/refusal.ts";
+import { unlessRefused } from "../../../text/refusal.ts";
 
 /**
  * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters' APIs. `endpoint`: of the kubernetes service.
@@ -79,14 +79,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
 }
 
 /** What is not understood is refused elsewhere. */
-function sightingsOrNone(ask: () => Sighting[]): Sighting[] {
-  try {
-    return ask();
-  } catch (error) {
-    if (error instanceof Refusal) return [];
-    throw error;
-  }
-}
+const sightingsOrNone = (ask: () => Sighting[]): Sighting[] => unlessRefused(ask) ?? [];
 
 function etcdSightings(world: World, change: Change): Sighting[] {
   return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {

@@ -38,7 +38,7 @@ printf %s "$to"`;
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
   local ? thisMachine : hostOfChange(context, host);
 
-/** Moves variables of retired hosts into a folder beside them; what is not there any more is there already. */
+/** Moves the variables of retired hosts into a folder beside them; a missing path was moved already. */
 export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);

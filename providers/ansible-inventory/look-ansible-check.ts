@@ -1,4 +1,4 @@
-/** Asks `ansible-inventory`, where the inventory lies, what the planned edit does; on copies. The machine's inventory is not touched. */
+/** Asks `ansible-inventory` what the planned edit does, on copies on the machine that has the inventory. */
 import type { LookAccess } from "../change/look-access.ts";
 import { editsOfStep } from "../change/show.ts";
 import type { Change, World } from "../change/world.ts";

@@ -29,37 +29,41 @@ const surroundingsOfProcess = (): AnsibleSurroundings => ({
 });
 
 /**
- * As Ansible looks: ANSIBLE_INVENTORY and ANSIBLE_CONFIG of this very process, `ansible.cfg` of the checkout unless others may write
- * that folder, of the home, of the system. Only the first there is counts.
- * @throws Refusal when it does not name one file or folder
+ * Searches as Ansible does, and takes the first: ANSIBLE_INVENTORY, ANSIBLE_CONFIG, then `ansible.cfg` in the checkout
+ * (unless everybody may write there), the home, the system. @throws Refusal unless it names one path
  */
-export function defaultInventory(so: AnsibleSurroundings = surroundingsOfProcess()): DefaultInventory {
-  const named = so.environment["ANSIBLE_INVENTORY"];
+export function defaultInventory(surroundings: AnsibleSurroundings = surroundingsOfProcess()): DefaultInventory {
+  const named = surroundings.environment["ANSIBLE_INVENTORY"];
   if (named !== undefined && named !== "") {
-    const path = expandPath(singleInventory(named, "ANSIBLE_INVENTORY"), so.folder, so.home);
+    const path = expandPath(singleInventory(named, "ANSIBLE_INVENTORY"), surroundings.folder, surroundings.home);
     return { path, through: "which ANSIBLE_INVENTORY of pulumi's environment names" };
   }
-  const { config, passedOver } = findAnsibleCfg(so);
+  const { config, passedOver } = findAnsibleCfg(surroundings);
   const besides = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
-  const system = join(so.system, "hosts");
+  const system = join(surroundings.system, "hosts");
   if (config === undefined) return { path: system, through: `Ansible's default: there is no ansible.cfg${besides}` };
   if (statSync(config).size > largestFile) throw new Refusal("ansible-cfg", `${config} is larger than 4 MiB`);
   const value = inventoryOfAnsibleCfg(readFileSync(config, "utf8"), config);
   return value === undefined
     ? { path: system, through: `Ansible's default: ${config} names none${besides}` }
-    : { path: expandPath(value, dirname(config), so.home), through: `which ${config} names${besides}` };
+    : { path: expandPath(value, dirname(config), surroundings.home), through: `which ${config} names${besides}` };
 }
 
-function findAnsibleCfg(so: AnsibleSurroundings): { config: string | undefined; passedOver: string | undefined } {
-  const own = join(so.folder, "ansible.cfg");
-  const isOpen = (statSync(so.folder).mode & 0o002) !== 0;
-  const passedOver = isOpen && existsSync(own) ? own : undefined;
-  const given = so.environment["ANSIBLE_CONFIG"];
+function findAnsibleCfg(surroundings: AnsibleSurroundings): {
+  config: string | undefined;
+  passedOver: string | undefined;
+} {
+  const inCheckout = join(surroundings.folder, "ansible.cfg");
+  const isOpen = (statSync(surroundings.folder).mode & 0o002) !== 0;
+  const passedOver = isOpen && existsSync(inCheckout) ? inCheckout : undefined;
+  const given = surroundings.environment["ANSIBLE_CONFIG"];
   const candidates = [
-    ...(given === undefined || given === "" ? [] : [inFolder(expandPath(given, so.folder, so.home))]),
-    ...(isOpen ? [] : [own]),
-    join(so.home, ".ansible.cfg"),
-    join(so.system, "ansible.cfg"),
+    ...(given === undefined || given === ""
+      ? []
+      : [inFolder(expandPath(given, surroundings.folder, surroundings.home))]),
+    ...(isOpen ? [] : [inCheckout]),
+    join(surroundings.home, ".ansible.cfg"),
+    join(surroundings.system, "ansible.cfg"),
   ];
   return { config: candidates.find((path) => existsSync(path)), passedOver };
 }

@@ -1,4 +1,4 @@
-/** Asks git how an inventory of this machine stands in its work tree. Reads only. */
+/** Looks at earlier versions of the inventory: in its git work tree, and in the copies that we kept. */
 import { homedir } from "node:os";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
@@ -16,7 +16,7 @@ import { type ScriptRunner, askHost } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
 import { hasUncommittedFiles } from "./plan-commit.ts";
 
-/** The inventory, if it is of this machine, with what git says; with kept copies, where what is not committed may be of an earlier run. */
+/** Adds git's facts to a local inventory, and the kept copies if uncommitted changes may be ours. */
 export async function askWorkTree({ inventory }: World, change: Change, home = homedir()): Promise<Partial<World>> {
   if (!isReachable(inventory) || change.settings.inventory.host !== undefined) return {};
   const known = await askGit(inventory, home);
@@ -25,17 +25,19 @@ export async function askWorkTree({ inventory }: World, change: Change, home = h
   return { inventory: isRead ? known : await readKeptCopies(thisMachine, known) };
 }
 
-/** Without an answer it is in no work tree: git is asked for a courtesy. Never throws. */
+/** If git does not answer, the inventory counts as outside any work tree. Never throws. */
 export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
-  const asked = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
-  const said = await askHost(thisMachine, gitProbe(paths, home), asked, (stdout) => readGitFacts(stdout, paths.length));
-  return "unreachable" in said ? facts : withGitFacts(facts, said);
+  const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
+  const answer = await askHost(thisMachine, gitProbe(paths, home), options, (stdout) =>
+    readGitFacts(stdout, paths.length),
+  );
+  return "unreachable" in answer ? facts : withGitFacts(facts, answer);
 }
 
 /** Without an answer there are no copies. Never throws. */
 export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
-  const asked = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * largestFile };
-  const read = await askHost(machine, keptCopiesProbe(facts), asked, (stdout) => withKeptCopies(facts, stdout));
+  const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * largestFile };
+  const read = await askHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));
   return "unreachable" in read ? facts : read;
 }

@@ -1,4 +1,4 @@
-/** AnsibleInventory: edits of files in a git work tree are committed, where that is asked; what an earlier run edited and did not commit, too. */
+/** Plans the commits for `inventory.commit`: of this run's edits, and of those that an earlier run left open. */
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { fileFromBytes } from "../openshift/host/facts.ts";
@@ -15,7 +15,7 @@ import { namesInInventory } from "../openshift/inventory/files.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 
-/** Files that are not as they were committed, with what we did to them: path → hosts. */
+/** Uncommitted changes that we made: path → the hosts that they are about. */
 export type OwnChanges = ReadonlyMap<string, readonly string[]>;
 export const noOwnChanges: OwnChanges = new Map();
 
@@ -33,7 +33,7 @@ const isUncommitted = ({ git }: InventoryFileFacts): boolean => git?.state === "
 export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): boolean =>
   change.settings.inventory.commit && inventoryFiles(inventory).some(isUncommitted);
 
-/** Files that are to the byte what these texts are and not what was committed. */
+/** The uncommitted files that equal these texts byte for byte. */
 export const ownChangesAmong = (
   inventory: InventoryFacts,
   texts: ReadonlyMap<string, string>,
@@ -45,13 +45,13 @@ export const ownChangesAmong = (
       .map(({ path }) => [path, hosts]),
   );
 
-/** Files that are what was committed without retired hosts. */
+/** The files that differ from the commit only by the removal of retired hosts. */
 export function ownRemovals(inventory: InventoryFacts, change: Change, firsts: readonly FirstOfGroup[]): OwnChanges {
   if (!hasUncommittedFiles(inventory, change)) return noOwnChanges;
   const before = committedTexts(inventory);
   const all = { ...asMasters(change.retired ?? {}), ...change.leaves };
   const known = { ...change, leaves: all };
-  const own = unlessRefused(() => {
+  const ownChanges = unlessRefused(() => {
     const [then, now] = [before.read(), inventory.texts.read()];
     const gone = Object.keys(all).filter((name) => {
       const host = identityOf(name, known);
@@ -64,19 +64,20 @@ export function ownRemovals(inventory: InventoryFacts, change: Change, firsts: r
     );
     return ownChangesAmong(inventory, new Map(edits.map(({ path, text }) => [path, text])), gone);
   });
-  return own ?? noOwnChanges;
+  return ownChanges ?? noOwnChanges;
 }
 
 /** @returns a refusal for a file that is to be edited and has changes that are not ours */
 export function uncommittedRefusal(
   inventory: InventoryFacts,
   edits: readonly Step[],
-  own: OwnChanges,
+  ownChanges: OwnChanges,
   change: Change,
 ): Refusal | undefined {
   if (!change.settings.inventory.commit) return undefined;
   const dirty = editableFiles(inventory).find(
-    ({ path, git }) => git?.state === "changed" && !own.has(path) && edits.some((step) => editedPathOf(step) === path),
+    ({ path, git }) =>
+      git?.state === "changed" && !ownChanges.has(path) && edits.some((step) => editedPathOf(step) === path),
   );
   return dirty === undefined
     ? undefined
@@ -89,15 +90,15 @@ export function uncommittedRefusal(
 
 const editedPathOf = (step: Step): string => (step.do === "edit-inventory" ? step.edit.before.path : "");
 
-/** One for each work tree. @param what e.g. `retired`; @param doing what was done for the hosts of `own` */
+/** One commit for each work tree. `what` ends its subject, as `retired`; `doing` describes an earlier run's edit. */
 export function commitSteps(
   inventory: InventoryFacts,
-  { edits, own, hosts }: { edits: readonly Step[]; own: OwnChanges; hosts: readonly string[] },
+  { edits, own: ownChanges, hosts }: { edits: readonly Step[]; own: OwnChanges; hosts: readonly string[] },
   { what, doing }: { what: string; doing: (hosts: readonly string[]) => string },
   { settings }: Change,
 ): Step[] {
   if (!settings.inventory.commit) return [];
-  const done = [...own].map(([path, names]) => [path, `${path}: ${doing(names)}`] as const);
+  const done = [...ownChanges].map(([path, names]) => [path, `${path}: ${doing(names)}`] as const);
   const titles = new Map([...done, ...edits.map((step) => [editedPathOf(step), step.title] as const)]);
   const tracked = editableFiles(inventory).filter(
     ({ path, git }) => titles.has(path) && git !== undefined && git.state !== "untracked",
@@ -105,7 +106,7 @@ export function commitSteps(
   return [...new Set(tracked.flatMap(({ git }) => git?.top ?? []))].map((top): Step => {
     const files = tracked.filter(({ git }) => git?.top === top);
     const names = [
-      ...new Set([...files.flatMap(({ path }) => own.get(path) ?? []), ...(edits.length > 0 ? hosts : [])]),
+      ...new Set([...files.flatMap(({ path }) => ownChanges.get(path) ?? []), ...(edits.length > 0 ? hosts : [])]),
     ];
     const body = files.map(({ path }) => `- ${titles.get(path) ?? ""}`).join("\n");
     const paths = files.map(({ path, real = path }) => real);

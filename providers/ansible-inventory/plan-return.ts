@@ -1,4 +1,4 @@
-/** AnsibleInventory: declared masters that work and that somebody took out of the inventory come back, as the newest kept copy has them. */
+/** Plans to put working, declared masters back into the inventory, with their lines from the newest kept copy. */
 import { canHaveEtcd } from "../change/host-names.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
@@ -73,7 +73,7 @@ function restoreMaster(texts: InventoryFileTexts, name: string, change: Change):
   const names = namesInInventory(then, host);
   // some of its lines may be there already: without it, both must mean the same
   const without = ({ files: parts }: Inventories): Inventories =>
-    readInventories(parts.map((one) => ({ path: one.path, text: one.drop(names).text })));
+    readInventories(parts.map((part) => ({ path: part.path, text: part.drop(names).text })));
   const difference = inventoryDifference(without(texts.read()).resolved, without(then).resolved, {
     leaving: new Set(),
   });
@@ -82,15 +82,15 @@ function restoreMaster(texts: InventoryFileTexts, name: string, change: Change):
   return made;
 }
 
-/** Which it has now, or had when copies were kept: an alias may be in one file, and its address in another. */
+/** The host's names now and in the kept copies: its alias may be in one file, and its address in another. */
 function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
   const { files } = texts;
   const most = Math.max(...files.map(({ former = [] }) => former.length));
   const then = Array.from({ length: most }, (_, n) =>
     files.map(({ path, text, former = [] }) => ({ path, text: (former[n] ?? former.at(-1))?.text ?? text })),
   );
-  const names = [texts, ...then.map((one) => new InventoryTexts(one))].map(
-    (one) => unlessRefused(() => namesInInventory(one.read(), host)) ?? [],
+  const names = [texts, ...then.map((version) => new InventoryTexts(version))].map(
+    (version) => unlessRefused(() => namesInInventory(version.read(), host)) ?? [],
   );
   return new Set([host.name, ...host.addresses, ...names.flatMap((some) => [...some])]);
 }
@@ -136,11 +136,11 @@ function restoreMasters(
   return { hosts, texts: new Map(changed.map(({ path, text }) => [path, text])), from, told };
 }
 
-/** A run that ends before the file with `[masters]` still finds the host missing. */
+/** The file with `[masters]` is written last, so that after a kill the next run still finds the host missing. */
 function mastersLast(all: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
   const names = new Set(hosts.flatMap((name) => [...namesInInventory(all, identityOf(name, change))]));
   const isLast = ({ inventory }: InventoryPart): boolean =>
-    inventory.hosts.some((one) => one.group === "masters" && names.has(one.name));
+    inventory.hosts.some((entry) => entry.group === "masters" && names.has(entry.name));
   return all.files.toSorted((a, b) => Number(isLast(a)) - Number(isLast(b)));
 }
 
@@ -157,40 +157,45 @@ const puttingBack = (hosts: readonly string[]): string =>
 /** What an earlier run put back and did not commit. */
 function ownReturns(inventory: InventoryFacts, change: Change, order: readonly FirstOfGroup[]): OwnChanges {
   if (!hasUncommittedFiles(inventory, change)) return noOwnChanges;
-  const own = unlessRefused(() => {
+  const ownChanges = unlessRefused(() => {
     const before = committedTexts(inventory);
     const still = mastersNotListed(inventory.texts, change);
     const back = mastersNotListed(before, change).filter((name) => !still.includes(name));
     const { texts, hosts } = restoreMasters(before, back, change, order);
     return ownChangesAmong(inventory, texts, hosts);
   });
-  return own ?? noOwnChanges;
+  return ownChanges ?? noOwnChanges;
 }
 
 function returnPlan(world: World, change: Change): { steps: Step[]; told: readonly string[] } {
   const { inventory, ansible } = world;
   if (!isReachable(inventory)) return { steps: [], told: [] };
-  const missing = missingMasters(inventory, change).filter((one) => isWorkingMaster(world, one));
+  const missing = missingMasters(inventory, change).filter((name) => isWorkingMaster(world, name));
   const order = missing.length === 0 && !hasUncommittedFiles(inventory, change) ? [] : authorityHolders(world, change);
   const { hosts, texts, from, told } = restoreMasters(inventory.texts, missing, change, order);
   const edits = [...texts].flatMap(([path, text]) => {
-    const file = inventoryFiles(inventory).find((one) => one.path === path);
+    const file = inventoryFiles(inventory).find((candidate) => candidate.path === path);
     const doing = `${puttingBack(hosts)} of ${[...(from.get(path) ?? [])].join(", ")}`;
     return file === undefined ? [] : [inventoryEditStep(file, text, doing, change)];
   });
-  const own = ownReturns(inventory, change, order);
+  const ownChanges = ownReturns(inventory, change, order);
   const flaw =
     ansible?.back !== undefined && "difference" in ansible
       ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
-      : uncommittedRefusal(inventory, edits, own, change)?.message;
+      : uncommittedRefusal(inventory, edits, ownChanges, change)?.message;
   if (flaw !== undefined && edits.length > 0)
     return { steps: [], told: [...told, `${hosts.join(", ")}, not in [masters] of the inventory: ${flaw}`] };
-  const commits = commitSteps(inventory, { edits, own, hosts }, { what: "put back", doing: puttingBack }, change);
+  const commits = commitSteps(
+    inventory,
+    { edits, own: ownChanges, hosts },
+    { what: "put back", doing: puttingBack },
+    change,
+  );
   return { steps: [...edits, ...commits], told };
 }
 
 /** All that are missing, in one edit of each file. */
 export const planInventoryReturn = (world: World, change: Change): Step[] => returnPlan(world, change).steps;
 
-/** What `read` tells and no update mends. */
+/** Why masters cannot be put back; `read` reports it. */
 export const notesOnReturn = (world: World, change: Change): string[] => [...returnPlan(world, change).told];

@@ -1,4 +1,4 @@
-/** AnsibleInventory. */
+/** Plans the removal of retired hosts from the inventory. */
 import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, keeperAfter } from "../certificate-authority/keeper.ts";
 import { nobodyEverLeft, nobodyLeaves } from "../change/planner.ts";
@@ -49,17 +49,17 @@ export const planInventory: Planner = (world, change) => {
     // the variables first: by an alias they are found only while the inventory has it
     const edits = nobodyLeaves(change) ? [] : editSteps(inventory, world, change);
     const moves = nobodyLeaves(change) ? [] : moveSteps(inventory, change);
-    const own = ownRemovals(inventory, change, authorityHolders(world, change));
-    const flaw = editRefusal(inventory, { edits, own }, world, change);
+    const ownChanges = ownRemovals(inventory, change, authorityHolders(world, change));
+    const flaw = editRefusal(inventory, { edits, own: ownChanges }, world, change);
     if (flaw !== undefined) throw flaw;
-    const so = { edits, own, hosts: Object.keys(change.leaves) };
-    return [...moves, ...edits, ...commitSteps(inventory, so, { what: "retired", doing: takingOut }, change)];
+    const changes = { edits, own: ownChanges, hosts: Object.keys(change.leaves) };
+    return [...moves, ...edits, ...commitSteps(inventory, changes, { what: "retired", doing: takingOut }, change)];
   });
 };
 
 function editRefusal(
   inventory: InventoryFacts,
-  { edits, own }: { edits: readonly Step[]; own: OwnChanges },
+  { edits, own: ownChanges }: { edits: readonly Step[]; own: OwnChanges },
   { ansible }: World,
   change: Change,
 ): Refusal | undefined {
@@ -69,7 +69,7 @@ function editRefusal(
         "ansible-disagrees",
         `ansible-inventory does not agree with the edit: ${ansible.difference}; take the host out by hand`,
       )
-    : uncommittedRefusal(inventory, edits, own, change);
+    : uncommittedRefusal(inventory, edits, ownChanges, change);
 }
 
 const takingOut = (hosts: readonly string[]): string => `take ${hosts.join(", ")} out of every group`;
@@ -99,7 +99,7 @@ function moveSteps(inventory: InventoryFacts, change: Change): Step[] {
 
 function editSteps(inventory: InventoryFacts, world: World, change: Change): Step[] {
   return editedInventory(inventory, world, change).edits.flatMap((edit) => {
-    const file = editableFiles(inventory).find((one) => one.path === edit.path);
+    const file = editableFiles(inventory).find((candidate) => candidate.path === edit.path);
     if (file === undefined) return [];
     const step = inventoryEditStep(file, edit.text, describeEdit(edit, change), change);
     if (inventory.strays?.includes(file) !== true) return [step];

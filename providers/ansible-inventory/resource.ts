@@ -1,6 +1,6 @@
 /**
- * The inventory says what the cluster is (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3): a retired host leaves every group, every other byte stays.
- * The old file is kept beside it. delete forgets.
+ * The inventory (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3): a retired host leaves every group, and every other
+ * byte stays. The old file is kept beside it. delete forgets.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { isReachable } from "../openshift/host/facts.ts";
@@ -19,7 +19,7 @@ export const ansibleInventory = {
   list: "masters",
   also: ["path"],
   asks: ["ansible", "git"],
-  // what leaves first: a master comes back by an edit of its own
+  // removals come first; a missing master is put back by a separate edit
   plan: (world, change) => {
     const steps = planInventory(world, change);
     return steps.length > 0 ? steps : planInventoryReturn(world, change);

@@ -1,4 +1,4 @@
-/** Proves what users of the cluster have once nothing restarts any more. Changes nothing, and never fails the run: what is not well is told. */
+/** Checks after the last restart that the cluster works as before. It reports, and never fails the run. */
 import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { withRole } from "../openshift/host/roles.ts";
@@ -23,22 +23,22 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
     "the cluster goes on as before",
     mostProofSeconds,
     async () => {
-      // each in its turn: one of them may not be able to say
+      // the masters take turns, in case one of them cannot answer
       const facts = await askForProof(context, masters[questions++ % masters.length] ?? step.host);
       const now = Date.now() / 1000;
       const elapsed = now - started / 1000;
       proof = addAnswer(proof, facts, now);
-      const seen: Trouble[] = troublesOf(facts, proof, now, {
+      const current: Trouble[] = troublesOf(facts, proof, now, {
         before: learnt.before,
         leaving: Object.keys(change.leaves),
         declared: (node) => names.get(node) ?? node,
         since: step.since,
         elapsed,
       });
-      // before `until` would call it a failure
-      return elapsed >= mostProofSeconds - 1 || !seen.some(({ passes }) => passes)
-        ? { done: seen.map(({ says }) => says) }
-        : { seen: seen.map(({ says }) => says).join("; ") };
+      // end before `waitForAnswer` would call it a failure
+      return elapsed >= mostProofSeconds - 1 || !current.some(({ passes }) => passes)
+        ? { done: current.map(({ says }) => says) }
+        : { seen: current.map(({ says }) => says).join("; ") };
     },
     secondsBetweenAnswers,
   );

@@ -40,7 +40,7 @@ const conditionField = (type: string, field: string): string =>
 const ownerField = (field: string): string => `{.metadata.ownerReferences[?(@.controller)].${field}}{"|"}`;
 const itemRows = (fields: string): string => quote(`jsonpath={range .items[*]}${fields}{"\\n"}{end}`);
 
-/** The API picks the Pending pods: there may be ten thousand others. Later releases renew a lease of each Node, and its condition every five minutes only. */
+/** The API picks the Pending pods out of thousands. Later releases keep a Node's heartbeat in a lease. */
 export const proofProbe = (): string =>
   scriptInParts(`${clusterShell}
 checked nodes o get nodes -o ${itemRows(`{.metadata.name}{"|"}${conditionField("Ready", "status")}${conditionField("Ready", "lastHeartbeatTime")}${conditionField("Ready", "message")}`)}
@@ -74,7 +74,7 @@ export function proofFacts(stdout: string): ProofFacts {
   };
 }
 
-/** A message as a part of a sentence: its end has no full stop, and no column behind it. */
+/** A message as part of a sentence: without a full stop or a field separator at its end. */
 const asPhrase = (message: readonly string[]): string =>
   escapeControls(
     message

@@ -1,4 +1,4 @@
-/** What of the cluster does not go on as before the run, one plain sentence each. */
+/** What works worse in the cluster than before the run, one sentence each. */
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/cluster/watched-leases.ts";
 import { isEvictable } from "../node-drain/drain-rehearsal.ts";
@@ -11,7 +11,7 @@ export interface Trouble {
   readonly passes: boolean;
 }
 
-/** What the answers so far have shown. Kubelets and controllers write the time by clocks of their own: what changes is alive. */
+/** Kubelets and controllers write times by their own clocks, so only a time that changes shows life. */
 export interface ProofProgress {
   /** When each Node's kubelet had been heard last, as the first answer has it. */
   readonly first: Readonly<Record<string, number>>;
@@ -43,22 +43,22 @@ export interface ProofQuestion {
 
 /** Seconds that two hosts' clocks may differ. */
 const mostClockSkew = 60;
-/** Seconds that the scheduler has to think again of a pod that it could not place: the drain is long over by then. */
+/** Seconds that the scheduler gets to retry a pod that it could not place. */
 const secondsToReschedule = 30;
-/** Names that a sentence has, and sentences that are told. */
-const [mostNames, mostTold] = [3, 12];
+/** The most names in a sentence, and the most sentences. */
+const [mostNames, mostSentences] = [3, 12];
 
 export function troublesOf(facts: ProofFacts, proof: ProofProgress, at: number, known: ProofQuestion): Trouble[] {
   const all = [
-    ...facts.unknown.map((one) => passingTrouble(`the cluster could not be asked: ${one}`)),
+    ...facts.unknown.map((why) => passingTrouble(`the cluster could not be asked: ${why}`)),
     ...nodeTroubles(facts.nodes, proof, known),
     ...unrenewedLeases(proof.leases, at).map(passingTrouble),
     ...podTroubles(facts.pending, known),
   ];
-  const more = all.slice(mostTold);
+  const more = all.slice(mostSentences);
   return more.length === 0
     ? all
-    : [...all.slice(0, mostTold), { says: `and ${more.length} more`, passes: more.some(({ passes }) => passes) }];
+    : [...all.slice(0, mostSentences), { says: `and ${more.length} more`, passes: more.some(({ passes }) => passes) }];
 }
 
 const passingTrouble = (says: string): Trouble => ({ says, passes: true });
@@ -79,27 +79,27 @@ function nodeTroubles(nodes: readonly NodeBeat[], { first }: ProofProgress, know
   return [
     ...troublesByReason(
       down.filter((node) => !old.includes(node)),
-      (names, one) => passingTrouble(`${names} ${one ? "is" : "are"} NotReady: `),
+      (names, isSingle) => passingTrouble(`${names} ${isSingle ? "is" : "are"} NotReady: `),
       why,
     ),
     ...troublesByReason(
       old,
-      (names, one) => ({
-        says: `${names} ${one ? "was" : "were"} NotReady before this run, and still ${one ? "is" : "are"}: `,
+      (names, isSingle) => ({
+        says: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
         passes: false,
       }),
       why,
     ),
     ...troublesByReason(
       staying.filter((node) => node.ready && !isHeard(node)),
-      (names, one) => passingTrouble(`${names} ${one ? "is" : "are"} called Ready, but `),
+      (names, isSingle) => passingTrouble(`${names} ${isSingle ? "is" : "are"} called Ready, but `),
       () => "sent no heartbeat since the last API restarted; look at the node service there",
     ),
     ...(nodes.length === 0
       ? []
       : troublesByReason(
           gone.map((name) => ({ name })),
-          (names, one) => passingTrouble(`${names} ${one ? "was" : "were"} Ready before this run, and `),
+          (names, isSingle) => passingTrouble(`${names} ${isSingle ? "was" : "were"} Ready before this run, and `),
           () => "the cluster has no such Node any more",
         )),
   ];
@@ -111,8 +111,8 @@ function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed 
   const theirs = pending.filter((pod) => pod.controller !== "" && moved.has(ownerOf(pod)));
   return troublesByReason(
     theirs.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
-    (names, one, { placed, reason }) => ({
-      says: `${names}, in place of ${one ? "a pod" : "pods"} that the drain moved, ${one ? "is" : "are"} Pending: `,
+    (names, isSingle, { placed, reason }) => ({
+      says: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
       passes: placed || reason === "" || elapsed < secondsToReschedule,
     }),
     ({ reason }) => (reason === "" ? "nobody says why" : reason),
@@ -125,11 +125,11 @@ const ownerOf = (pod: { namespace: string; owner: string; controller: string }):
 /** One sentence for all that have the same reason: a cluster may lose 300 Nodes at once. */
 function troublesByReason<T extends { readonly name: string }>(
   some: readonly T[],
-  head: (names: string, one: boolean, first: T) => Trouble,
-  reason: (one: T) => string,
+  head: (names: string, isSingle: boolean, first: T) => Trouble,
+  reason: (item: T) => string,
 ): Trouble[] {
   const groups = new Map<string, T[]>();
-  for (const one of some) groups.set(reason(one), [...(groups.get(reason(one)) ?? []), one]);
+  for (const item of some) groups.set(reason(item), [...(groups.get(reason(item)) ?? []), item]);
   return [...groups].flatMap(([why, group]) => {
     const [first] = group;
     if (first === undefined) return [];

@@ -1,4 +1,4 @@
-/** flanneld is restarted, and proved: alone where docker requires it, and a master is well again before the next is touched. */
+/** Restarts flanneld without docker. A master must be healthy again before the next host is touched. */
 import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { etcdQuestions, etcdShell } from "../openshift/etcd/shell.ts";
@@ -31,13 +31,13 @@ async function restartPlainly(context: StepContext, name: string): Promise<void>
   const host = hostOfChange(context, name);
   await host.run("systemctl restart flanneld.service", { what: "restarting flanneld", deadline: 90 });
   await waitForAnswer(context, `${name}: flanneld active`, 30, async () => {
-    const asked = { what: "asking for flanneld", deadline: 20, ok: "any" } as const;
-    const { stdout } = await host.ask("systemctl is-active flanneld.service", asked);
+    const options = { what: "asking for flanneld", deadline: 20, ok: "any" } as const;
+    const { stdout } = await host.ask("systemctl is-active flanneld.service", options);
     return stdout.trim() === "active" ? { done: undefined } : { seen: stdout.trim() };
   });
 }
 
-/** Two masters without their etcd are one too many; one that has no member needs its API alone. */
+/** Two masters must never be without etcd at once; a master without a member needs only its API. */
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
   const hasMember = hasRole(context.change.stays, name, "etcd");
   const host = hostOfChange(context, name);
@@ -51,8 +51,8 @@ ${etcdQuestions}`);
     `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`,
     120,
     async () => {
-      const asked = { what: "asking etcd and the API", deadline: 90 };
-      const facts = await askHost(host, script, asked, masterFacts);
+      const options = { what: "asking etcd and the API", deadline: 90 };
+      const facts = await askHost(host, script, options, masterFacts);
       if (!isReachable(facts)) return { seen: facts.unreachable };
       const { etcd, etcdSeen, readiness: api } = facts;
       if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };

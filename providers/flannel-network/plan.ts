@@ -19,7 +19,7 @@ declare module "../change/step.ts" {
   }
 }
 
-/** Why the host is not as it should be after flanneld's restart. A master whose docker went with it is no ground for going on to the next. */
+/** What is wrong on the host after flanneld's restart; on a master, etcd and the API must work too. */
 export function flannelNotWell(step: Step<"restart-flannel">, world: World): string | undefined {
   const facts = world.hosts[step.host] ?? world.nodes[step.host];
   if (!isReachable(facts)) return "it cannot be asked";
@@ -30,7 +30,7 @@ export function flannelNotWell(step: Step<"restart-flannel">, world: World): str
   return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
 }
 
-/** Flannel's etcd endpoints: on every master that stays, one after the other; then on every other node that can be reached, nodes apart from each other. */
+/** The staying masters one after the other, then all reachable nodes side by side. */
 export const planFlannel: Planner = (world, change) => {
   if (nobodyEverLeft(change)) return [];
   const masters = Object.keys(withRole(change.stays, "master")).flatMap((host) => {
@@ -43,7 +43,7 @@ export const planFlannel: Planner = (world, change) => {
   return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];
 };
 
-/** Nodes of which it is not known whether their flannel names who leaves, with the reason. */
+/** Nodes whose flannel could not be looked at, with the reason. */
 export const unreachableNodes = (world: World): Record<string, string> =>
   Object.fromEntries(
     typedEntries(world.nodes).flatMap(([host, facts]) =>

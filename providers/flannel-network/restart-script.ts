@@ -1,7 +1,7 @@
 /**
- * flanneld is restarted alone where other units require it. The vendor's unit is `RequiredBy=docker.service`, and systemd restarts with a unit whatever requires it: docker,
- * and every container of the host. `--job-mode=ignore-dependencies` leaves the others out (systemd 219, transaction_add_job_and_dependencies). Restart=on-failure would not:
- * the second try after a failed start takes them along (service_enter_restart), so there is none while this one is watched.
+ * Restarts flanneld alone. Its unit is `RequiredBy=docker.service`, so a plain restart takes docker and every container
+ * along; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
+ * Restart=on-failure would (service_enter_restart), so retries are off meanwhile.
  */
 import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";
@@ -10,7 +10,7 @@ import { atScriptEnd } from "../text/signals.ts";
 /** What is run, for people too. */
 export const restartAloneCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
 
-/** Seconds: 30 to stop, 60 to start, 30 to stop again after a start that took too long; and what systemd itself takes. */
+/** Seconds: 30 to stop, 60 to start, 30 to stop a start that hangs, and systemd's own time. */
 export const restartAloneSeconds = 150;
 
 /** Restarts flanneld, and says what it and the units that require it were before and after. */
@@ -30,7 +30,7 @@ esac
 part after units
 part subnet:after subnet`);
 
-/** What became of it, a sentence each; both undefined: flanneld is a new process, and nothing else is. */
+/** The result of a restart. Both fields undefined: flanneld was restarted, and nothing else. */
 export interface RestartVerdict {
   /** flanneld does not run, or was not restarted; everything else runs on. */
   readonly failed?: string;
@@ -59,18 +59,19 @@ export function judgeRestart(stdout: string, units: readonly string[]): RestartV
       harm: `flannel gave the host another subnet, ${escapeControls(has)} for ${escapeControls(had)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
     };
   const restart = parts.get("restart");
-  const said = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
+  const tailOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
   if (restart === undefined)
-    return { failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${said("once")})` };
-  const own = after.get("flanneld.service") ?? "";
-  if (restart.state === 0 && own !== before.get("flanneld.service") && /^ActiveState=active$/m.test(own)) return {};
-  const state = /^ActiveState=(.*)$/m.exec(own)?.[1] ?? "unknown";
+    return { failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${tailOf("once")})` };
+  const flanneld = after.get("flanneld.service") ?? "";
+  if (restart.state === 0 && flanneld !== before.get("flanneld.service") && /^ActiveState=active$/m.test(flanneld))
+    return {};
+  const state = /^ActiveState=(.*)$/m.exec(flanneld)?.[1] ?? "unknown";
   return {
-    failed: `flanneld did not come back (${escapeControls(state)}; ${said("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
+    failed: `flanneld did not come back (${escapeControls(state)}; ${tailOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
   };
 }
 
-/** Unit → all that was told of it, in one order. */
+/** Unit → its properties, sorted. */
 const unitStates = (shown: string): ReadonlyMap<string, string> =>
   new Map(
     shown.split(/\n{2,}/).flatMap((block) => {

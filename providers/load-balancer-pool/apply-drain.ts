@@ -1,4 +1,4 @@
-/** Servers of one haproxy get no new connections, and what is open is waited for; or they are in service again. */
+/** Drains servers of one haproxy: no new connections, and a wait for the open ones. */
 import { type StepContext, hostOfChange, permitChange } from "../change/apply-context.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { drainScript, haproxyOutput, tellScript } from "../openshift/haproxy/scripts.ts";
@@ -6,11 +6,11 @@ import { type PoolServer, drainLimits, runtimeCommand } from "../openshift/hapro
 import { runWithProgress } from "../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./look.ts";
 
-/** What is drained: servers at run time, or none where a reload has taken them out already; and the ends of their connections. */
+/** `servers` is empty where a reload has taken them out already; `peers` are their `address:port`. */
 interface DrainedServers {
   readonly servers: readonly PoolServer[];
   readonly peers: readonly string[];
-  /** What they are told when their sessions have ended, or the time has. */
+  /** Runtime commands that follow the wait. */
   readonly then: readonly string[];
 }
 
@@ -19,32 +19,33 @@ export async function drainServers(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  o: DrainedServers,
+  options: DrainedServers,
 ): Promise<void> {
   const { seconds, still } = drainLimits(haproxySettings(context, name));
-  if (o.servers.length === 0 && (o.peers.length === 0 || seconds === 0)) return;
-  const orders = (state: "drain" | "ready") => o.servers.map((one) => runtimeCommand(facts, one, state));
+  if (options.servers.length === 0 && (options.peers.length === 0 || seconds === 0)) return;
+  const commands = (state: "drain" | "ready") => options.servers.map((server) => runtimeCommand(facts, server, state));
   const script = drainScript({
-    ...o,
+    ...options,
     socket: facts.socket,
-    out: orders("drain"),
-    back: orders("ready"),
+    out: commands("drain"),
+    back: commands("ready"),
     seconds,
     still,
   });
-  const what = o.peers.length > 0 ? o.peers.join(", ") : o.servers.map(({ server }) => server).join(", ");
+  const what =
+    options.peers.length > 0 ? options.peers.join(", ") : options.servers.map(({ server }) => server).join(", ");
   let left = "0";
   const { code, lines } = await runWithProgress(
     hostOfChange(context, name),
     script,
     { what: `draining ${what}`, deadline: seconds + 60, idle: 60 },
     (line) => {
-      const [, seen, after] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
-      if (seen === undefined) return;
-      left = seen;
-      if (seen !== "0")
+      const [, sessions, after] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
+      if (sessions === undefined) return;
+      left = sessions;
+      if (sessions !== "0")
         context.say(
-          `${name}: no new connections to ${what}; ${openConnections(seen)} after ${after ?? ""} s of at most ${seconds}`,
+          `${name}: no new connections to ${what}; ${openConnections(sessions)} after ${after ?? ""} s of at most ${seconds}`,
         );
     },
   );
@@ -54,7 +55,7 @@ export async function drainServers(
 }
 const openConnections = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
 
-/** Drained servers are in service again; of one that is gone by now haproxy says that it does not know it. */
+/** Puts drained servers back into service; it is no error if one is gone by now. */
 export async function undrainServers(
   context: StepContext,
   name: string,
@@ -62,11 +63,11 @@ export async function undrainServers(
   drained: readonly PoolServer[],
 ): Promise<void> {
   if (drained.length === 0) return;
-  const orders = drained.map((one) => runtimeCommand(facts, one, "ready"));
-  const asked = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
-  const told = await permitChange(context)
-    .then(() => hostOfChange(context, name).run(tellScript(facts.socket, orders), asked))
+  const commands = drained.map((server) => runtimeCommand(facts, server, "ready"));
+  const options = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
+  const result = await permitChange(context)
+    .then(() => hostOfChange(context, name).run(tellScript(facts.socket, commands), options))
     .catch((error: unknown) => error);
-  if (told instanceof Error)
-    context.say(`${name}: the drained servers could not be put back (${told.message}): run \`pulumi up\` again`);
+  if (result instanceof Error)
+    context.say(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);
 }

@@ -25,11 +25,11 @@ interface DroppedServers {
   readonly drained: readonly PoolServer[];
 }
 
-/** Edits, loads, proves; or everything back, and an error that tells what both said. */
+/** Edits, loads and proves; on failure it restores the old files, and reports how both went. */
 export async function editLoadProve(
   context: StepContext,
   name: string,
-  on: BalancerFacts,
+  facts: BalancerFacts,
   edits: readonly FileReplacement[],
   wanted: readonly ExpectedServer[],
   leaving: DroppedServers = { gone: [], drained: [] },
@@ -39,20 +39,20 @@ export async function editLoadProve(
     for (const edit of edits) {
       // a drain may have lasted longer than pulumi
       await permitChange(context);
-      await editCheckedFile(context, name, on, edit);
+      await editCheckedFile(context, name, facts, edit);
       done.push(edit);
     }
-    await loadAndProve(context, name, on, wanted, "load");
+    await loadAndProve(context, name, facts, wanted, "load");
   } catch (error) {
     if (done.length === 0) {
-      await undrainServers(context, name, on, leaving.drained);
+      await undrainServers(context, name, facts, leaving.drained);
       throw error;
     }
     // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
     await permitChange(context);
     const why = messageOf(error);
     context.say(`not proved, putting back what was there: ${why}`);
-    const again = await restoreOldFiles(context, name, on, done, leaving);
+    const again = await restoreOldFiles(context, name, facts, done, leaving);
     const kept = done.map(({ before }) => keptCopyPath(context, before.path)).join(", ");
     throw new Error(`${name}: the edit was ${again}\nWhy: ${why}\nWhat was there is kept in ${kept}`, {
       cause: error,
@@ -60,14 +60,19 @@ export async function editLoadProve(
   }
 }
 
-/** Beside the others as they are now: what the unit would load. */
-function editCheckedFile(context: StepContext, name: string, on: BalancerFacts, edit: FileReplacement): Promise<void> {
+/** haproxy checks the new file together with the others, as the unit would load them. */
+function editCheckedFile(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  edit: FileReplacement,
+): Promise<void> {
   const shell = unitShell(haproxySettings(context, name).service);
   return applyEdit(
     context,
     hostOfChange(context, name),
     edit,
-    (temporary) => `${shell}\nas_unit ${checkCommand(on, { [edit.before.path]: temporary })} 2>&1`,
+    (temporary) => `${shell}\nas_unit ${checkCommand(facts, { [edit.before.path]: temporary })} 2>&1`,
   );
 }
 
@@ -75,7 +80,7 @@ function editCheckedFile(context: StepContext, name: string, on: BalancerFacts, 
 export async function loadAndProve(
   context: StepContext,
   name: string,
-  on: BalancerFacts,
+  facts: BalancerFacts,
   wanted: readonly ExpectedServer[],
   how: "load" | "look",
   first = "",
@@ -83,9 +88,9 @@ export async function loadAndProve(
   const settings = haproxySettings(context, name);
   const script = proofScript({
     service: settings.service,
-    api: apiThroughBalancer(settings, on),
+    api: apiThroughBalancer(settings, facts),
     address: settings.address,
-    socket: on.stats === undefined ? "" : on.socket,
+    socket: facts.stats === undefined ? "" : facts.socket,
     wanted,
     seconds: proofSeconds,
     first:
@@ -110,7 +115,7 @@ export async function loadAndProve(
 async function restoreOldFiles(
   context: StepContext,
   name: string,
-  on: BalancerFacts,
+  facts: BalancerFacts,
   done: readonly FileReplacement[],
   { gone, drained }: DroppedServers,
 ): Promise<string> {
@@ -119,7 +124,7 @@ async function restoreOldFiles(
     const { path } = edit.before;
     const file = await readFile(host, path);
     if (file?.text !== edit.after) {
-      await undrainServers(context, name, on, drained);
+      await undrainServers(context, name, facts, drained);
       return `not taken back: ${path} is no longer as we left it, so it stays as somebody wrote it; look at it`;
     }
     // no check: it is what haproxy ran with
@@ -128,16 +133,16 @@ async function restoreOldFiles(
   }
   const wanted = expectServers(
     "up",
-    gone.filter((one) => isServerUp(on.stats ?? [], one)),
+    gone.filter((server) => isServerUp(facts.stats ?? [], server)),
   );
   try {
-    await loadAndProve(context, name, on, wanted, "load");
-    await undrainServers(context, name, on, drained); // a state file may have kept it out
+    await loadAndProve(context, name, facts, wanted, "load");
+    await undrainServers(context, name, facts, drained); // a state file may have kept it out
     return "taken back, and the old configuration is loaded and proved again";
   } catch (error) {
     const why = messageOf(error);
-    await undrainServers(context, name, on, drained);
-    const runsOn = await loadAndProve(context, name, on, wanted, "look").then(
+    await undrainServers(context, name, facts, drained);
+    const runsOn = await loadAndProve(context, name, facts, wanted, "look").then(
       () => "haproxy runs on as before, which is proved",
       (still: unknown) => `what runs is not proved either: ${messageOf(still)}`,
     );

@@ -18,10 +18,7 @@ import { drainServers } from "./apply-drain.ts";
 import { expectServers, editLoadProve, loadAndProve } from "./apply-load.ts";
 import { lookAtBalancer, awaitOthersUp } from "./look.ts";
 
-/**
- * A master goes out of service in every load balancer: where only a reload does it, one after the other; then at run time in all others. Its open sessions
- * are waited for in all at the same time.
- */
+/** Takes a master out of all haproxies: one by one where that needs a reload, then all drain at the same time. */
 export async function takeOutOfPools(
   context: StepContext,
   names: readonly string[],
@@ -33,15 +30,15 @@ export async function takeOutOfPools(
     for (const { name, facts } of await lookAtBalancers(context, names)) {
       const identity = identityAtBalancer(facts, node.name, context.change);
       const lone = acknowledgedSections(facts, identity, context.change);
-      const own = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
-      if (own.length === 0) continue;
-      const others = await awaitOthersUp(context, name, facts, own);
-      const peers = peersOf(own, identity);
+      const lines = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
+      if (lines.length === 0) continue;
+      const others = await awaitOthersUp(context, name, facts, lines);
+      const peers = peersOf(lines, identity);
       if (canSetState(facts)) {
-        const then = own.map((one) => runtimeCommand(facts, one, "maint"));
+        const then = lines.map((line) => runtimeCommand(facts, line, "maint"));
         drains.push(() => {
           touched.push(name);
-          return drainServers(context, name, facts, { servers: own, peers, then });
+          return drainServers(context, name, facts, { servers: lines, peers, then });
         });
         continue;
       }
@@ -49,7 +46,7 @@ export async function takeOutOfPools(
       await permitChange(context);
       if (edits.length > 0)
         await editLoadProve(context, name, facts, edits, [
-          ...expectServers("out", own),
+          ...expectServers("out", lines),
           ...expectServers("up", others),
         ]);
       touched.push(name);
@@ -58,13 +55,13 @@ export async function takeOutOfPools(
     await permitChange(context);
     await runConcurrently(drains, drains.length, (drain) => drain());
   } catch (error) {
-    // it does not restart: nothing keeps it out
+    // the API will not restart, so the master goes back into service
     for (const name of touched) await tryPutBack(context, name, node);
     throw error;
   }
 }
 
-/** After a failure, which is what is told in the end; what cannot be put back now, the next run puts back. */
+/** Never hides the failure before it; the next run puts back what this cannot. */
 async function tryPutBack(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   try {
     await permitChange(context);
@@ -80,13 +77,13 @@ export async function putBackInPools(context: StepContext, name: string, node: H
   await returnToPools(context, name, await lookAtBalancer(context, name), node);
 }
 
-/** … and in all of them: where only a reload does it, one after the other; meanwhile at run time in all others. */
+/** Puts a master back into all haproxies: one by one where that needs a reload, the others meanwhile. */
 export async function putBackInAllPools(
   context: StepContext,
   names: readonly string[],
   node: HostIdentity,
 ): Promise<void> {
-  const seen = (await lookAtBalancers(context, names)).map(({ name, facts }) => {
+  const balancers = (await lookAtBalancers(context, names)).map(({ name, facts }) => {
     const edits = serviceEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
     return {
       reloads: edits.length > 0 || !canSetState(facts),
@@ -94,8 +91,8 @@ export async function putBackInAllPools(
     };
   });
   await permitChange(context);
-  const reloading = seen.filter(({ reloads }) => reloads);
-  const chains = [reloading, ...seen.filter(({ reloads }) => !reloads).map((one) => [one])];
+  const reloading = balancers.filter(({ reloads }) => reloads);
+  const chains = [reloading, ...balancers.filter(({ reloads }) => !reloads).map((balancer) => [balancer])];
   await runConcurrently(chains, chains.length, async (chain) => {
     for (const { comesIn } of chain) await comesIn();
   });
@@ -114,15 +111,15 @@ async function returnToPools(
   node: HostIdentity,
 ): Promise<void> {
   const identity = identityAtBalancer(facts, node.name, context.change);
-  const own = switchableLines(facts.config, identity);
-  if (own.length === 0) return;
+  const lines = switchableLines(facts.config, identity);
+  if (lines.length === 0) return;
   const back = expectServers(
     "up",
-    own.filter(({ weightless }) => !weightless),
+    lines.filter(({ weightless }) => !weightless),
   );
   const edits = serviceEdits(name, facts, identity, false);
-  // without the runtime socket only a reload brings a server back: a killed run may have written the file and no more
+  // without the runtime socket, reload even with no edit: a killed run may only have written the file
   if (edits.length > 0 || !canSetState(facts)) return editLoadProve(context, name, facts, edits, back);
-  const orders = own.map((one) => runtimeCommand(facts, one, "ready"));
-  await loadAndProve(context, name, facts, back, "look", tellScript(facts.socket, orders));
+  const commands = lines.map((line) => runtimeCommand(facts, line, "ready"));
+  await loadAndProve(context, name, facts, back, "look", tellScript(facts.socket, commands));
 }

@@ -1,4 +1,4 @@
-/** Those that leave go from the pools of one haproxy. */
+/** Takes the leaving masters out of the pools of one haproxy. */
 import type { StepContext } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { undrainServers, drainServers } from "./apply-drain.ts";

@@ -34,27 +34,30 @@ export async function lookAtBalancer(context: StepContext, name: string): Promis
   return facts;
 }
 
-/** A pool is never left without a server: another one must be UP before this one goes, unless it is DOWN itself. Waits for a check that is under way. */
+/** Never leaves a pool without a server: waits until another is UP, unless the one that goes is DOWN anyway. */
 export async function awaitOthersUp(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  own: readonly PoolServer[],
+  going: readonly PoolServer[],
 ): Promise<readonly PoolServer[]> {
   const same = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
   const others = serverEntries(facts.config).filter(
-    (one) => !one.disabled && own.some((mine) => mine.section === one.section) && !own.some((mine) => same(mine, one)),
+    (server) =>
+      !server.disabled &&
+      going.some((goes) => goes.section === server.section) &&
+      !going.some((goes) => same(goes, server)),
   );
   if (facts.stats === undefined) return [];
   let rows = facts.stats;
   await waitForAnswer(context, `${name}: another server of each pool is UP`, proofSeconds, async () => {
-    const isDown = (one: PoolServer) => rows.some((row) => isRowOf(row, one) && row.status.startsWith("DOWN"));
-    const alone = own.filter(
-      (mine) => !isDown(mine) && !others.some((one) => one.section === mine.section && isServerUp(rows, one)),
+    const isDown = (server: PoolServer) => rows.some((row) => isRowOf(row, server) && row.status.startsWith("DOWN"));
+    const alone = going.filter(
+      (goes) => !isDown(goes) && !others.some((server) => server.section === goes.section && isServerUp(rows, server)),
     );
     if (alone.length === 0) return { done: undefined };
     rows = (await lookAtBalancer(context, name)).stats ?? [];
-    return { seen: alone.map((one) => `${one.server} is the only one of ${one.section}`).join("; ") };
+    return { seen: alone.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
   });
-  return others.filter((one) => isServerUp(rows, one));
+  return others.filter((server) => isServerUp(rows, server));
 }

@@ -61,42 +61,44 @@ export function serversNotUp(step: Step<"balance">, world: World): string | unde
   return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
 }
 
-/** Names that do not resolve there: whether they are a leaving host nobody can tell, unless its line in that pool is known. */
+/** A name that does not resolve may be the leaving host, unless that host's line in the same pool is known. */
 function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
   const all = allWithRole(change, "master");
   const names = Object.keys(all).map((name) => identityAtBalancer(facts, name, change));
-  const unknown = serverEntries(facts.config).filter((one) => {
-    const address = addressPart(one.address);
+  const unknown = serverEntries(facts.config).filter((entry) => {
+    const address = addressPart(entry.address);
     const isName = address !== "" && !isIpLiteral(address) && !address.includes("$");
     return (
-      isName && names.some((host) => isApiLine(one, host)) && (facts.aliases[address.toLowerCase()] ?? []).length === 0
+      isName &&
+      names.some((host) => isApiLine(entry, host)) &&
+      (facts.aliases[address.toLowerCase()] ?? []).length === 0
     );
   });
-  for (const one of unknown.filter(({ address }) => !names.some((host) => isAddressOf(host, addressPart(address)))))
+  for (const entry of unknown.filter(({ address }) => !names.some((host) => isAddressOf(host, addressPart(address)))))
     for (const name of Object.keys(withRole(change.leaves, "master"))) {
       const known = hostServerEntries(facts.config, identityAtBalancer(facts, name, change));
-      if (known.some(({ section }) => section === one.section)) continue;
+      if (known.some(({ section }) => section === entry.section)) continue;
       throw new Refusal(
         "server-name-unresolved",
-        `${one.file} line ${one.line} (${one.section}) goes to ${one.address}, which does not resolve there, so it cannot be told whether it is ${name}; ` +
+        `${entry.file} line ${entry.line} (${entry.section}) goes to ${entry.address}, which does not resolve there, so it cannot be told whether it is ${name}; ` +
           "mend the name, or write the address out",
-        { about: `${one.file} line ${one.line}` },
+        { about: `${entry.file} line ${entry.line}` },
       );
     }
 }
 
-/** A name that stands for a leaving host and for others: neither leaving nor dropping its line would be right. */
+/** A name that resolves to a leaving host and to others: neither keeping nor dropping its line would be right. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
   for (const [name, address] of typedEntries(withRole(change.leaves, "master"))) {
-    const own = addressesAtBalancer(facts, address);
+    const addresses = addressesAtBalancer(facts, address);
     for (const { file, line, section, address: written } of lines) {
-      const found = facts.aliases[addressPart(written).toLowerCase()] ?? [];
-      const isOwn = (one: string) => own.has(canonicalAddress(one));
-      if (!found.some(isOwn) || found.every(isOwn)) continue;
+      const resolved = facts.aliases[addressPart(written).toLowerCase()] ?? [];
+      const isLeavingAddress = (candidate: string) => addresses.has(canonicalAddress(candidate));
+      if (!resolved.some(isLeavingAddress) || resolved.every(isLeavingAddress)) continue;
       throw new Refusal(
         "server-name-shared",
-        `${file} line ${line} (${section}) goes to ${written}, which resolves there to ${found.join(" and ")}, ` +
+        `${file} line ${line} (${section}) goes to ${written}, which resolves there to ${resolved.join(" and ")}, ` +
           `${name} among them; write the addresses out, or take ${name} out of that name first`,
         { about: `${file} line ${line}` },
       );
@@ -105,8 +107,7 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
 }
 
 /**
- * One load balancer: the server lines of the leaving masters go, lost ones of working masters come back; a reload that a killed run did not reach is
- * made up for.
+ * Drops the leaving masters' lines, restores lost lines of working ones, and makes up for a killed run's reload.
  * @param knownLines where the lines of the masters that stay stood when they were last seen
  */
 export const planBalancer =
@@ -140,7 +141,7 @@ export const planBalancer =
         gone: dropped.map(serverOf),
         up: expectedUp(after, facts, change),
         commands: [
-          ...(canSetState(facts) ? [...dropped.map((one) => runtimeCommand(facts, one, "drain")), ...waiting] : []),
+          ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
           checkCommand(facts),
           sh`systemctl ${facts.canReload && !settings.restart ? "reload" : "restart"} ${settings.service}`,
           ...(canSetState(facts) ? [] : waiting),
@@ -175,10 +176,10 @@ function withoutLeavingServers(
   for (const name of Object.keys(withRole(change.leaves, "master"))) {
     const identity = identityAtBalancer(facts, name, change);
     peers.push(...peersOf(hostServerEntries(config, identity), identity));
-    const one = dropHostServers(config, identity, change.settings.acknowledge);
-    config = one.config;
-    dropped.push(...one.dropped);
-    if (one.dropped.length > 0) takesOut.push(name);
+    const result = dropHostServers(config, identity, change.settings.acknowledge);
+    config = result.config;
+    dropped.push(...result.dropped);
+    if (result.dropped.length > 0) takesOut.push(name);
   }
   return { config, dropped, peers, takesOut };
 }
@@ -233,8 +234,8 @@ export function unrestorableLines(world: World, change: Change, balancer: string
 }
 
 /**
- * What is to be remembered of the file; of a file that is not understood, what was remembered before stays. The lines of a host that leaves are remembered until
- * nothing of it is left in the cluster: a drain that is blocked may put them back.
+ * The server lines for the state; the old ones if the file is not understood. A leaving host's lines are kept until its
+ * retirement ends, since a blocked drain may put them back.
  */
 export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
   const facts = world.balancers[balancer];
@@ -255,18 +256,18 @@ const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, se
 const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change): PoolServer[] =>
   Object.keys(withRole(change.stays, "master")).flatMap((name) =>
     apiLines(config, identityAtBalancer(facts, name, change))
-      .filter((one) => !one.disabled && !one.weightless)
+      .filter((entry) => !entry.disabled && !entry.weightless)
       .map(serverOf),
   );
 
-/** haproxy runs with a server that its files no longer have (templates do not say which ones there are), or was not told of our last edit. */
+/** haproxy has not loaded our last edit, or runs a server that its files lack; templates hide the latter. */
 function hasStaleServers(facts: BalancerFacts): boolean {
   if (facts.unloaded) return true;
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
   const servers = serverEntries(facts.config);
-  const backends = new Set(servers.map((one) => backendOf(one.section)));
-  const inFile = new Set(servers.map((one) => `${backendOf(one.section)}/${one.server}`));
-  return (facts.stats ?? []).some((one) => backends.has(one.backend) && !inFile.has(`${one.backend}/${one.server}`));
+  const backends = new Set(servers.map((entry) => backendOf(entry.section)));
+  const inFile = new Set(servers.map((entry) => `${backendOf(entry.section)}/${entry.server}`));
+  return (facts.stats ?? []).some((row) => backends.has(row.backend) && !inFile.has(`${row.backend}/${row.server}`));
 }
 
 /**
@@ -283,16 +284,18 @@ export function describeTakeOut(world: World, balancer: string, name: string, ch
   }
   return switchableLines(facts.config, node)
     .filter(({ section }) => !lone.includes(section))
-    .map((one) => runtimeCommand(facts, one, "drain"))
+    .map((entry) => runtimeCommand(facts, entry, "drain"))
     .join("; ");
 }
 
 /**
- * By our mark in the files, or at run time, the host's servers are not in service.
- * @param byMark only by our mark: what was done at run time may be an administrator's
+ * Are the host's servers out of service, by our mark in the files or at run time?
+ * @param byMark ignore the state at run time, which may be an administrator's doing
  */
 export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
   const facts = answeredBalancer(world, change, balancer);
-  const own = switchableLines(facts.config, identityAtBalancer(facts, name, change));
-  return own.some((one) => one.marked || (!byMark && !one.weightless && isMaintained(facts.stats ?? [], one)));
+  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+  return lines.some(
+    (entry) => entry.marked || (!byMark && !entry.weightless && isMaintained(facts.stats ?? [], entry)),
+  );
 }

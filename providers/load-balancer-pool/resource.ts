@@ -54,7 +54,8 @@ export const loadBalancerPool = {
     const facts = world.balancers[balancerIn(inputs)];
     if (!isReachable(facts) || facts.config.files.length === 0) return {};
     const pools: Record<string, Record<string, string>> = {};
-    for (const one of serverEntries(facts.config)) (pools[backendOf(one.section)] ??= {})[one.server] = one.address;
+    for (const entry of serverEntries(facts.config))
+      (pools[backendOf(entry.section)] ??= {})[entry.server] = entry.address;
     return { pools };
   },
 } satisfies ResourceKind;

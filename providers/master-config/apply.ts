@@ -16,8 +16,8 @@ import { messageOf } from "../text/refusal.ts";
 import { isNews, lastWordsIn, lastWordsScript } from "./last-words.ts";
 
 /**
- * Seconds until a component that ended serves again, at most. 3.11's API ends at once when it is told to; the kubelet starts what ended again at once the first time, then
- * after 10 s, doubling to 5 min, until ten quiet minutes have passed; the start itself takes up to a minute.
+ * The longest wait for a restarted API, in seconds. The kubelet restarts at once the first time, then after 10 s,
+ * doubling to 5 min until ten quiet minutes have passed; the start itself takes up to a minute.
  */
 const restartSeconds = 390;
 
@@ -29,7 +29,7 @@ const readinessScript = (port: ApiPort): string =>
   `${port === "api" ? `${apiPortShell}port=$(api_port)` : `port=${port}`}
 for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;
 
-/** The API of one survivor, out of every load balancer meanwhile. */
+/** Restarts the API of one staying master, which is out of every load balancer meanwhile. */
 export async function restartMaster(context: StepContext, step: Step<"restart-master">): Promise<void> {
   await awaitOtherMasters(context, step.node);
   await controllersAreLed(context, step.host);
@@ -65,10 +65,10 @@ async function askReadiness(
   return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
-/** As `timeout` says it. */
+/** The exit status of `timeout`. */
 const timeoutExitCode = 124;
 
-/** master-restart waits for the stop only, and says success when nothing ran: what counts is a new process that is ready. */
+/** master-restart only waits for the stop, and succeeds if nothing ran: the proof is a new process that is ready. */
 async function restartApi(context: StepContext, name: string, port: number): Promise<void> {
   const host = hostOfChange(context, name);
   const before = await listeningProcess(context, name, port);
@@ -76,25 +76,25 @@ async function restartApi(context: StepContext, name: string, port: number): Pro
   const { code, stderr } = await host.run("/usr/local/bin/master-restart api", {
     what: "restarting api",
     deadline: 120,
-    // its own patience with the container was over, and that may end all the same
+    // master-restart gave up waiting for the container, which may still end
     ok: [0, timeoutExitCode],
   });
   await withdrawEndpoint(context, name);
   const hangs = `master-restart gave up waiting for its container: end that by hand (crictl or docker), and run this again`;
   const why = code === timeoutExitCode ? hangs : stderr.trim();
   const saidLast = lastWords(context, name, port, restartSeconds);
-  const asked = await waitForAnswer(context, `${name}: api ready again`, restartSeconds, async () => {
+  const readiness = await waitForAnswer(context, `${name}: api ready again`, restartSeconds, async () => {
     const pid = await listeningProcess(context, name, port);
     if (pid === before && pid !== "") return { seen: joinClauses(`still the old process on port ${port}`, why) };
     if (pid === "") {
       const words = await saidLast();
-      const said = words === "" ? "" : `its API said last: ${words}`;
-      return { seen: joinClauses(`nothing listens on port ${port}`, why, said) };
+      const quoted = words === "" ? "" : `its API said last: ${words}`;
+      return { seen: joinClauses(`nothing listens on port ${port}`, why, quoted) };
     }
     const answer = await askReadiness(context, name, port);
     return answer.ready ? { done: answer.seen } : { seen: answer.seen };
   });
-  context.say(`${name}: api ready (${asked})`);
+  context.say(`${name}: api ready (${readiness})`);
 }
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
@@ -109,15 +109,12 @@ async function listeningProcess(context: StepContext, name: string, port: number
   return stdout.trim();
 }
 
-// Controllers that lead end when the API of their own master is away for 10 s: no API restarts before others have taken over from the last ones.
-
-/** Seconds until the controllers are led again, at most: a lease runs out after 15, and then any master may take it. */
+/** The longest wait for leading controllers, in seconds; a lease runs out after 15. */
 const takeoverSeconds = 120;
 
 /**
- * Waits until every lease of the controllers is held and was seen renewed.
- * @param name the master whose API restarts next
- * @throws Error with the leases that are not
+ * Waits until every lease of the controllers was seen renewed: leading controllers end when their own API is away for
+ * 10 s, so the last restart may have ended them. @param name the master whose API restarts next
  */
 export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
   const [through = ""] = Object.keys(withRole(context.change.stays, "master"));
@@ -140,31 +137,30 @@ export async function controllersAreLed(context: StepContext, name: string): Pro
   );
 }
 
-// An API that does not come back after its restart: what it said last is shown while it is waited for, so that somebody can mend it.
-
-/** Seconds without a listener after which it is asked for: 3.11's API listens after 13 s on a quiet machine. */
+/** Seconds without a listener before the API's log is read; 3.11's API listens after 13 on a quiet machine. */
 const silentSeconds = 25;
 /** Seconds between two questions. */
 const questionSeconds = 10;
 
-/** Lines that stay, at most: the log has the rest. */
+/** So many messages of the API are shown at most. */
 const mostReports = 5;
 
 /**
- * @param most seconds that it is waited for in all
- * @returns to be asked whenever nothing listens: what the API said last; empty while it is too early to ask. News of it is a line that stays
+ * Shows the last log lines of an API that does not come back, so that somebody can mend it during the wait.
+ * @param most seconds that the API is waited for in all
+ * @returns a function to call whenever nothing listens; it gives those lines, or nothing while it is too early
  */
 export function lastWords(context: StepContext, name: string, port: number, most: number): () => Promise<string> {
   const started = Date.now();
-  const told: string[] = [];
-  let [asked, last] = [0, ""];
+  const reported: string[] = [];
+  let [askedAt, last] = [0, ""];
   return async () => {
     const now = Date.now();
-    if (now - started < silentSeconds * 1000 || now - asked < questionSeconds * 1000) return last;
-    asked = now;
+    if (now - started < silentSeconds * 1000 || now - askedAt < questionSeconds * 1000) return last;
+    askedAt = now;
     last = (await askLastWords(context, name)) || last;
-    if (told.length < mostReports && isNews(last, told.at(-1) ?? "")) {
-      told.push(last);
+    if (reported.length < mostReports && isNews(last, reported.at(-1) ?? "")) {
+      reported.push(last);
       const after = Math.round((now - started) / 1000);
       await context.session.telling.voice.page(
         `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  mend that there; this run waits for ${most} s in all, and goes on by itself`,

@@ -5,10 +5,7 @@ import { escapeControls, lastLines } from "../text/quote.ts";
 /** Lines of its log that are looked through: a container that cannot start says why at its end. */
 const linesOfLog = 20;
 
-/**
- * Prints the end of the API's log, of the container that was started last, be it running or not. openshift-ansible 3.11 has `master-logs` for it, whatever runs the
- * containers; where that is missing, docker is asked, or the file that the kubelet links.
- */
+/** Prints the end of the newest API container's log: by `master-logs`, else docker, else the kubelet's file. */
 export const lastWordsScript = `{
 if [ -x /usr/local/bin/master-logs ]; then timeout 15 /usr/local/bin/master-logs api api --tail ${linesOfLog}
 elif id=$(timeout 10 docker ps -a -l -q --filter label=io.kubernetes.container.name=api 2>/dev/null) && [ -n "$id" ]; then timeout 10 docker logs --tail ${linesOfLog} "$id"
@@ -24,16 +21,17 @@ const errorSigns = [/^F\d{4} |\bpanic: /, /\b(?:fatal|invalid|error|failed|canno
 /** The last line that tells of an error, with what belongs to it; without one, the last line. Empty: it said nothing. */
 export function lastWordsIn(log: string): string {
   const all = lastLines(log, linesOfLog).filter((line) => line.trim() !== "");
-  const found = errorSigns.map((sign) => all.findLastIndex((line) => sign.test(line))).find((at) => at >= 0);
-  const at = found ?? all.length - 1;
+  const errorAt = errorSigns.map((sign) => all.findLastIndex((line) => sign.test(line))).find((at) => at >= 0);
+  const at = errorAt ?? all.length - 1;
   const more = all[at + 1];
-  const told = [all[at] ?? "", ...(more !== undefined && /^\s/.test(more) ? [more] : [])];
-  return told.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
+  const lines = [all[at] ?? "", ...(more !== undefined && /^\s/.test(more) ? [more] : [])];
+  return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 
-/** Is it news? Times and process ids differ each time the same is said; and what a healthy start tells is no news at all. */
-export const isNews = (words: string, told: string): boolean =>
+/** The first message is news, and then each error that differs in more than times and process ids. */
+export const isNews = (words: string, previous: string): boolean =>
   words !== "" &&
-  (told === "" || (errorSigns.some((sign) => sign.test(words)) && withoutNumbers(words) !== withoutNumbers(told)));
+  (previous === "" ||
+    (errorSigns.some((sign) => sign.test(words)) && withoutNumbers(words) !== withoutNumbers(previous)));
 
 const withoutNumbers = (words: string): string => words.replace(/\d+/g, "");

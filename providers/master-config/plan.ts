@@ -1,4 +1,4 @@
-/** MasterConfig: the survivors' configuration and their restart. */
+/** Plans the edits of the staying masters' configuration, and their restarts. */
 import {
   fileEditStep,
   fileWithoutLeaving,
@@ -38,8 +38,8 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
   );
 
 /**
- * Each survivor's master-config.yaml and master.env, and its restart, one master after the other. Controllers that lead end when the API of their own master is away for 10 s:
- * masters that hold none of their leases come first, so that the leases move once at most.
+ * Edits master-config.yaml and master.env and restarts the API, one master after the other. Leading controllers end
+ * when their own API is away for 10 s, so masters without a lease come first: the leases move once at most.
  */
 export const planMasterConfig: Planner = (world, change) => {
   // an API that has not read its edited file yet is restarted however long ago somebody left
@@ -48,7 +48,7 @@ export const planMasterConfig: Planner = (world, change) => {
   const balancers = haproxyNames(change);
   const leases = isReachable(world.cluster) ? world.cluster.controllers : {};
   const masters = Object.keys(withRole(change.stays, "master")).toSorted(
-    (one, other) => leasesHeldBy(leases, one).length - leasesHeldBy(leases, other).length,
+    (first, second) => leasesHeldBy(leases, first).length - leasesHeldBy(leases, second).length,
   );
   const plans = masters.map((host): { back: Step[]; steps: Step[] } => {
     const facts = stayingMasterFacts(world, host);
@@ -116,7 +116,7 @@ export const planMasterConfig: Planner = (world, change) => {
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
-/** Masters that stay and are out of pools, one sentence each: a restart that failed leaves its master there. What cannot be asked is not told. */
+/** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
 export const mastersOutOfPools = (world: World, change: Change): string[] =>
   Object.keys(withRole(change.stays, "master")).flatMap((host) => {
     const out = haproxyNames(change).filter((name) =>

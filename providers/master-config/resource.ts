@@ -14,7 +14,7 @@ import { apiNotServing, planMasterConfig } from "./plan.ts";
 export const masterConfig = {
   type: "MasterConfig",
   name: "master-config",
-  /** `restart`: only where it waits, so that its end is a change. */
+  /** `restart` is an input only while it is `later`, so that going back to `now` is an update. */
   inputs: ({ restart }) => (restart === "later" ? { restart } : {}),
   list: "masters",
   also: ["restart"],

@@ -18,6 +18,10 @@ export async function uncordonNode(context: StepContext, through: string, node: 
     what: `making ${node} schedulable again`,
     deadline: 60,
   });
-  if (!(await lookAtCluster(context, through)).nodes.some((one) => one.name === node && !one.unschedulable))
+  if (
+    !(await lookAtCluster(context, through)).nodes.some(
+      (candidate) => candidate.name === node && !candidate.unschedulable,
+    )
+  )
     throw new Error(`${node} is still unschedulable after oc adm uncordon`);
 }

@@ -1,4 +1,4 @@
-/** Masters that were to leave come back into service: schedulable, and in the pools from which this change took them. */
+/** After a blocked drain, puts the leaving masters back into service: schedulable, and in their pools. */
 import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
@@ -20,15 +20,15 @@ interface ReturnOutcome {
  */
 export async function returnToService(context: StepContext, node: string, back: ReturningHosts): Promise<string[]> {
   const names = Object.keys(back.hosts);
-  const told = [await makeSchedulable(context, node, back.uncordon)];
+  const outcomes = [await makeSchedulable(context, node, back.uncordon)];
   for (const [balancer, { kind }] of Object.entries(context.change.settings.loadBalancers))
-    told.push(
+    outcomes.push(
       ...(kind === "command" ? [commandOutcome(balancer, names)] : await returnToBalancer(context, balancer, back)),
     );
   const who = names.join(", ");
-  const first = told.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
+  const first = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
   return [
-    ...told.map(({ says }) => says),
+    ...outcomes.map(({ says }) => says),
     `To go on: remove what blocks and run \`pulumi up\` again, which takes ${who} out anew. To keep ${who}: ${first}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
   ];
 }

@@ -1,4 +1,4 @@
-/** A drain: says what it waits for, names what blocks it, and puts back what is to be put back then. Before it, pods go that have ended and that it would trip over. */
+/** Drains a node, reports what it waits for, and names what blocks it. */
 import { PassThrough } from "node:stream";
 import { type StepContext, hostOfChange, lookAtCluster, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
@@ -19,15 +19,15 @@ import { nodeStanding, nodeStandingInWords } from "./plan.ts";
 
 type DrainStep = Step<"drain">;
 
-/** Seconds between two words on what is still there. */
+/** Seconds between two reports of the pods that are left. */
 const reportSeconds = 15;
 /** Seconds that pods which were told to end may take longer than oc waited for them. */
 const endingSeconds = 60;
 
-/** Pods of one deletion: their names and uids are words of one command. */
+/** So many pods fit into one command. */
 const podsPerDeletion = 200;
 
-/** Deletes pods that have ended. One that stays, runs again or was replaced is the drain's to judge: that knows what to put back, and later versions pass such pods. */
+/** Deletes finished pods. A failure here is left to the drain, which knows what to put back and may pass anyway. */
 export async function deleteFinishedPods(
   context: StepContext,
   { host, node, pods }: Step<"delete-finished">,
@@ -77,7 +77,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   }
 }
 
-/** Gives the failure of which nobody knows how far the drain came: what is left over there tells. */
+/** @returns the error if the answer was lost; the pods that are left then show how far the drain came */
 async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);
@@ -92,11 +92,11 @@ async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise
   }
 }
 
-/** oc has said no. */
+/** `oc adm drain` has failed. */
 class DrainFailure extends Error {
   constructor(code: number, output: string) {
-    const told = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
-    super(`oc adm drain ended with ${code}${told.length === 0 ? "" : `; its last lines:${told.join("")}`}`);
+    const lines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
+    super(`oc adm drain ended with ${code}${lines.length === 0 ? "" : `; its last lines:${lines.join("")}`}`);
   }
 }
 
@@ -115,20 +115,20 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
     () => "ended",
   );
   const started = Date.now();
-  let told = started;
+  let reportedAt = started;
   try {
     for (;;) {
       if ((await Promise.race([ended, waitSeconds(1)])) === "ended") return await drained;
       await permitChange(context);
-      if (Date.now() - told < reportSeconds * 1000) continue;
-      told = Date.now();
+      if (Date.now() - reportedAt < reportSeconds * 1000) continue;
+      reportedAt = Date.now();
       const left = await Promise.race([ended, describePodsLeft(context, step)]);
-      const elapsed = Math.round((told - started) / 1000);
+      const elapsed = Math.round((reportedAt - started) / 1000);
       if (left !== "ended")
         context.say(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${left}`);
     }
   } finally {
-    // of a drain that has ended nobody reads it any more
+    // closing its standard input ends a drain that still runs
     alive.end();
     await ended;
   }
@@ -165,7 +165,7 @@ async function blockedDrainInWords(
   return [`${head}.`, ...now, messageOf(error)].join("\n");
 }
 
-/** As configured, nothing is put back: it is said where the host stands, how to go on, and how to go back. */
+/** For `drain.blocked: leave`: says where the host stands, how to go on, and how to go back. */
 async function describeWayBack({ session, change }: StepContext, node: string): Promise<string[]> {
   session.forget();
   const { world } = await session.look(change);

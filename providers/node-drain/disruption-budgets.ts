@@ -1,7 +1,4 @@
-/**
- * PodDisruptionBudgets, and the labels of the pods that they may select: how both are asked for, and what the answers say.
- * Nothing of them is trusted: every text comes URL-encoded, so that none can end a field or a line.
- */
+/** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
 import { clusterShell } from "../openshift/cluster/probe.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
@@ -91,8 +88,8 @@ const listTemplate = (fields: readonly string[]): string =>
   `go-template={{range .items}}${fields.join("|")}{{"\\n"}}{{end}}end{{"\\n"}}`;
 
 /**
- * Asked on one master as system:admin: all budgets, the labels of the pods of these nodes, and with `jobs` which Jobs are over. Reads only.
- * @param names by which the cluster knows these nodes, where those are others
+ * Reads all budgets, the labels of these nodes' pods, and with `jobs` which Jobs are over.
+ * @param names the names of their Nodes, where those differ
  */
 export const budgetProbe = (
   nodes: readonly string[],
@@ -117,11 +114,11 @@ export function budgetFacts(stdout: string, nodes: readonly string[]): BudgetFac
     const lines = text.split("\n").filter((line) => line !== "");
     if (lines.at(-1) !== "end") throw new MalformedAnswer("the answer was cut off");
     // what oc warns about comes in the same stream
-    const found = lines.filter((line) => line.startsWith(`${tag}|`)).map((line) => line.split("|"));
-    if (found.some((row) => row.length !== fields)) throw new MalformedAnswer("the answer is not understood");
-    return found;
+    const tagged = lines.filter((line) => line.startsWith(`${tag}|`)).map((line) => line.split("|"));
+    if (tagged.some((row) => row.length !== fields)) throw new MalformedAnswer("the answer is not understood");
+    return tagged;
   };
-  const asked = <T>(what: string, ask: () => T): T => {
+  const readPart = <T>(what: string, ask: () => T): T => {
     try {
       return ask();
     } catch (error) {
@@ -130,18 +127,18 @@ export function budgetFacts(stdout: string, nodes: readonly string[]): BudgetFac
   };
   try {
     return {
-      budgets: asked("budgets", () => rows("budgets", "budget", budgetFields.length).map(budgetFromRow)),
+      budgets: readPart("budgets", () => rows("budgets", "budget", budgetFields.length).map(budgetFromRow)),
       pods: new Map(
         nodes.map((node) => [
           node,
-          asked(
+          readPart(
             `pods of ${node}`,
             () => new Map(rows(`pods:${node}`, "pod", podFields.length).map((row) => podFromRow(row))),
           ),
         ]),
       ),
       ...(parts.has("jobs")
-        ? { jobs: asked("jobs", () => unfinishedJobs(rows("jobs", "job", jobFields.length))) }
+        ? { jobs: readPart("jobs", () => unfinishedJobs(rows("jobs", "job", jobFields.length))) }
         : {}),
     };
   } catch (error) {
@@ -152,8 +149,8 @@ export function budgetFacts(stdout: string, nodes: readonly string[]): BudgetFac
 
 function budgetFromRow([, namespace, name, version = "", ...rest]: readonly string[]): Budget {
   const [allowed, healthy, desired, expected, least = "", most = "", selector, labels = "", requirements = ""] = rest;
-  const found = { labels: labelsFrom(labels), requirements: listItems(requirements, ";").map(requirementFrom) };
-  const empty = selector === "selector" && found.labels.size === 0 && found.requirements.length === 0;
+  const parsed = { labels: labelsFrom(labels), requirements: listItems(requirements, ";").map(requirementFrom) };
+  const empty = selector === "selector" && parsed.labels.size === 0 && parsed.requirements.length === 0;
   // policy/v1's conversion keeps this meaning, whichever version an object was written in
   const none = selector !== "selector" || (empty && version === "policy/v1beta1");
   const amount = /^\d{1,9}%?$/;
@@ -166,7 +163,7 @@ function budgetFromRow([, namespace, name, version = "", ...rest]: readonly stri
     expected: countFrom(expected),
     wants: amount.test(least) ? `minAvailable ${least}` : amount.test(most) ? `maxUnavailable ${most}` : "",
     empty,
-    selector: none ? undefined : found,
+    selector: none ? undefined : parsed,
   };
 }
 
@@ -219,7 +216,7 @@ function decodedField(text = ""): string {
   }
 }
 
-/** Is a pod of this namespace, with these labels, one of the budget's? As the eviction API answers it; an operator that is none selects nothing there. */
+/** Does the budget select this pod? As in the eviction API, an unknown operator selects nothing. */
 export function selectsPod(
   { namespace, selector }: Budget,
   pod: { readonly namespace: string },
@@ -228,7 +225,7 @@ export function selectsPod(
   if (selector === undefined || namespace !== pod.namespace) return false;
   return (
     [...selector.labels].every(([key, value]) => labels.get(key) === value) &&
-    selector.requirements.every((one) => meetsRequirement(one, labels))
+    selector.requirements.every((requirement) => meetsRequirement(requirement, labels))
   );
 }
 

@@ -15,8 +15,8 @@ export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !has
 export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasEnded(pod);
 
 /**
- * Finished pods that the drain of a 3.11 cluster trips over: its oc refuses to begin while one has an `emptyDir`, unless the local data of running pods may be
- * deleted too, and its eviction API counts them against budgets. Later ones do neither. While the budgets are not known, any may be under one.
+ * Finished pods that hold up a drain of 3.11: its oc refuses one with an `emptyDir`, and its eviction API counts them
+ * against budgets. Later releases do neither. While the budgets are unknown, any pod may be under one.
  */
 export function finishedPodsInTheWay(
   node: string,
@@ -38,8 +38,8 @@ export const isCountedByJob = (pod: PodFacts, { jobs }: BudgetFacts): boolean =>
 /** Those that select the pod; undefined when that cannot be told, since its labels were not seen. */
 function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: BudgetFacts): readonly Budget[] | undefined {
   const near = budgets.filter(({ namespace }) => namespace === pod.namespace);
-  const seen = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
-  return near.length === 0 ? [] : seen && near.filter((budget) => selectsPod(budget, pod, seen.labels));
+  const labelled = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
+  return near.length === 0 ? [] : labelled && near.filter((budget) => selectsPod(budget, pod, labelled.labels));
 }
 
 /** A pod that moves. */
@@ -78,7 +78,7 @@ export function rehearseDrain(node: string, pods: readonly PodFacts[], facts: Bu
       budget,
       pods: moves.filter(({ budgets }) => budgets?.includes(budget)).map(({ pod }) => pod),
     }))
-    .filter((one) => one.pods.length > 0);
+    .filter((budgeted) => budgeted.pods.length > 0);
   return {
     moves,
     several: moves.filter(({ budgets = [] }) => budgets.length > 1),

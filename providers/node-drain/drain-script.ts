@@ -2,11 +2,7 @@
 import { masterPaths } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";
 
-/**
- * `oc adm drain`, which ends with its standard input: that is what the death of whoever wanted it, and a lost connection, look like over there. Nothing is evicted
- * for nobody.
- * @param seconds that oc gives it
- */
+/** Runs `oc adm drain` until its standard input closes, so that evictions stop with a killed run or a lost link. */
 export const evictScript = (node: string, flags: readonly string[], seconds: number): string =>
   sh`export HOME=/proc/self KUBECONFIG=${masterPaths.adminKubeconfig}
 exec 3<&0
@@ -18,10 +14,7 @@ kill "$watch" 2>/dev/null
 exit "$code"
 `;
 
-/**
- * Deletes those of these pods of one namespace that are on the node still, are the same ones, and have ended. oc of 3.11 cannot make that a condition of the deletion, so it is
- * asked right before.
- */
+/** Deletes the pods that are still the same, finished and on the node. oc of 3.11 has no conditional deletion. */
 export const deletionScript = (
   node: string,
   namespace: string,

@@ -1,4 +1,4 @@
-/** Asks for the disruption budgets, for the volumes that lie on leaving hosts, and for the labels of the pods that they may select, through a master that stays. */
+/** Asks a staying master for the disruption budgets, and for the volumes on leaving hosts. */
 import type { LookAccess } from "../change/look-access.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { type KnownHosts, nodeNames } from "../openshift/host/identity.ts";
@@ -31,7 +31,7 @@ export async function askForBudgets(
   }
 }
 
-/** The part `budgets` of the world; it is not asked for while no leaving host has a pod that a drain moves or deletes. */
+/** Reads `world.budgets`, if a leaving host has a pod that a drain moves or deletes. */
 export async function lookAtBudgets(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const { cluster } = world;
   if (!isReachable(cluster)) return {};

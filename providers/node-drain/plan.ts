@@ -46,16 +46,16 @@ declare module "../change/step.ts" {
 
 type PlannedDrain = Step<"drain">;
 
-/** Cordon, delete what has ended and would be tripped over, then drain, as long as the Node is there; a host that is gone is cordoned only. */
+/** While the Node exists: cordon, delete finished pods that are in the way, drain. A gone host is only cordoned. */
 export const planDrain: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
   const cluster = answeredCluster(world);
   const through = Object.keys(withRole(change.stays, "master"))[0] ?? "";
   const leaving = Object.keys(withRole(change.leaves, "node"));
   return leaving.flatMap((node, at): Step[] => {
-    const seen = cluster.nodes.find((one) => one.name === node);
-    if (seen === undefined) return [];
-    const cordon: Step[] = seen.unschedulable
+    const facts = cluster.nodes.find((candidate) => candidate.name === node);
+    if (facts === undefined) return [];
+    const cordon: Step[] = facts.unschedulable
       ? []
       : [
           {
@@ -67,8 +67,8 @@ export const planDrain: Planner = (world, change) => {
           },
         ];
     const pods = (cluster.pods[node] ?? []).filter(isEvictable);
-    if ((pods.length === 0 && seen.unschedulable) || isAcceptedGone(node, world, change)) return cordon;
-    // those that are drained after it are in service as much as it is
+    if ((pods.length === 0 && facts.unschedulable) || isAcceptedGone(node, world, change)) return cordon;
+    // hosts that are drained later are put back with it if this drain is blocked
     const others = leaving.slice(at).filter((name) => !isAcceptedGone(name, world, change));
     return [
       ...cordon,
@@ -207,7 +207,7 @@ function rememberedServers(
 
 /** Where a leaving host stands with the load balancers and the scheduler. */
 export interface NodeStanding {
-  /** Load balancers that have no line of it; those whose command was told a pool without it among them. */
+  /** Load balancers without a line of this host; those of the kind `command` always count as such. */
   readonly out: readonly string[];
   /** Those that could not be asked. */
   readonly unanswered: readonly string[];
@@ -224,7 +224,11 @@ export function nodeStanding(world: World, change: Change, node: string): NodeSt
     else if (lines === 0) out.push(balancer);
   }
   const cluster = isReachable(world.cluster) ? world.cluster.nodes : [];
-  return { out, unanswered, unschedulable: cluster.some((one) => one.name === node && one.unschedulable) };
+  return {
+    out,
+    unanswered,
+    unschedulable: cluster.some((candidate) => candidate.name === node && candidate.unschedulable),
+  };
 }
 
 function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {
@@ -240,13 +244,13 @@ function countServerLines(world: World, change: Change, balancer: string, node: 
 
 /** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */
 export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStanding): string {
-  const told = [
+  const text = [
     ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
     ...(unschedulable ? ["unschedulable"] : []),
   ].join(" and ");
-  if (unanswered.length === 0) return told;
+  if (unanswered.length === 0) return text;
   const unknown = `whether ${unanswered.join(", ")} has it could not be asked`;
-  return told === "" ? unknown : `${told} (${unknown})`;
+  return text === "" ? unknown : `${text} (${unknown})`;
 }
 
 export interface BalancerReturn {
@@ -256,10 +260,7 @@ export interface BalancerReturn {
   readonly missing: Readonly<Record<string, string>>;
 }
 
-/**
- * The lines of hosts that were to leave come back at one haproxy, by the plan that puts back lost lines of masters that stay.
- * @param change in which they are among those that stay
- */
+/** Plans to restore the lines of hosts that were to leave, at one haproxy. `change` must have them as staying. */
 export function planBalancerReturn(
   world: World,
   change: Change,

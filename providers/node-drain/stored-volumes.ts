@@ -1,4 +1,4 @@
-/** The cluster's volumes whose data lies on the hosts that leave: how the cluster is asked for them, and what it says. */
+/** Asks the cluster for the volumes whose data lies on leaving hosts. */
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import { clusterShell } from "../openshift/cluster/probe.ts";
 import { type Unknown, partInBrief, partLines } from "../openshift/host/facts.ts";
@@ -52,7 +52,7 @@ export function volumeFacts(
     const servers = [...(endpoints === "" ? [] : (servedBy.get(at) ?? [])), ...monitors.split(" ").map(withoutPort)];
     return Object.entries(hosts).flatMap(([host, addresses]): StoredVolume[] => {
       const only = local !== "" && nodes.split(" ").includes(host);
-      const isNamed = only || [host, ...addresses].some((one) => servers.includes(one));
+      const isNamed = only || [host, ...addresses].some((word) => servers.includes(word));
       return isNamed ? [{ name, claim: claim === "/" ? "" : claim, host, only }] : [];
     });
   });

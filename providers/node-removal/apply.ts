@@ -14,13 +14,13 @@ export async function stopNodeService(
   const host = hostOfChange(context, name);
   const service = `${unit}.service`;
   await host.run(sh`systemctl disable --now ${service} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
-  const asked = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
-  const { stdout } = await host.ask(sh`systemctl is-active ${service}; systemctl is-enabled ${service}`, asked);
+  const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
+  const { stdout } = await host.ask(sh`systemctl is-active ${service}; systemctl is-enabled ${service}`, options);
   if (/^(active|activating|enabled)$/m.test(stdout))
     throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
 }
 
-/** A Node says that the host belongs to the cluster: as long as it is a member of etcd, it does. */
+/** A host's Node must outlive its etcd member: a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
   const { world } = await session.look(change);
   const view = stayingEtcd(world, change);

@@ -1,4 +1,4 @@
-/** NodeRemoval: the master as a node. */
+/** Plans the end of a leaving host as a node. */
 import { answeredCluster, leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
@@ -18,7 +18,7 @@ export const planNodeRemoval: Planner = (world, change) => {
   const through = Object.keys(withRole(change.stays, "master"))[0] ?? "";
   return Object.keys(withRole(change.leaves, "node")).flatMap((node): Step[] => {
     const service = leavingMasterFacts(world, change, node)?.nodeService;
-    const there = answeredCluster(world).nodes.some((one) => one.name === node);
+    const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);
     return [
       ...(service !== undefined && (service.active || service.enabled)
         ? [

@@ -1,4 +1,4 @@
-/** Destroys the credentials on a retired host: asks whether there are any, whether it may be done, does it, and looks again. */
+/** Destroys the credentials on a retired host that a verified archive holds, and proves that they are gone. */
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
@@ -14,7 +14,7 @@ import { type HashedFile, destroyFilesScript, hashedFiles, hashedFilesScript } f
 /** Different files that one command destroys. */
 const atOnce = 50;
 
-/** Seconds that one file may take: shred writes it three times, and renames it once for each letter of its name, all of it to the disk. */
+/** Seconds for one file: shred overwrites it three times and renames it once per letter, syncing each time. */
 const secondsPerFile = 6;
 
 /**
@@ -40,7 +40,7 @@ export async function destroyCredentials(
   if (saved === undefined) throw credentialsKept(name, `no archive of it in ${folder} is whole`);
   const ours = there.filter(({ sha256 }) => saved.has(sha256));
   const contents = [...new Set(ours.map(({ sha256 }) => sha256))];
-  const said: string[] = [];
+  const errors: string[] = [];
   for (let from = 0; from < contents.length; from += atOnce) {
     const now = contents.slice(from, from + atOnce);
     const files = ours.filter(({ sha256 }) => now.includes(sha256));
@@ -48,20 +48,20 @@ export async function destroyCredentials(
       what: "destroying credentials",
       deadline: 30 + secondsPerFile * files.length,
     });
-    said.push(...lastLines(stderr, 3));
+    errors.push(...lastLines(stderr, 3));
   }
   const still = new Set((await filesThere(context, name, table, root)).map(({ path }) => path));
   const left = ours.map(({ path }) => path).filter((path) => still.has(path));
-  if (left.length > 0) throw new Error(notDestroyed(name, left, said));
+  if (left.length > 0) throw new Error(notDestroyed(name, left, errors));
   say(`${name}: ${ours.length} files with credentials are destroyed; the archives in ${folder} hold them`);
-  const unsaved = there.filter((one) => !ours.includes(one)).map(({ path }) => path);
+  const unsaved = there.filter((file) => !ours.includes(file)).map(({ path }) => path);
   if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${firstOfList(unsaved, 12)}`);
 }
 
 /** @throws Refusal; @returns the host's machine id */
-async function checkPermission({ session, learnt, change: asked }: StepContext, name: string): Promise<string> {
+async function checkPermission({ session, learnt, change: wanted }: StepContext, name: string): Promise<string> {
   session.forget();
-  const { world, change } = await session.look(asked);
+  const { world, change } = await session.look(wanted);
   const here = await readFile("/etc/machine-id", "utf8").catch(() => "");
   const why = objectionToDestroying(name, { world, change, known: learnt.known, here: here.trim() });
   const machine = learnt.known[name]?.machine;
@@ -75,8 +75,8 @@ async function filesThere(
   table: readonly Credential[],
   root: string,
 ): Promise<HashedFile[]> {
-  const asked = { what: "looking for credentials", deadline: 120, ok: "any" } as const;
-  const { stdout } = await hostOfChange(context, name).ask(hashedFilesScript(table, root), asked);
+  const options = { what: "looking for credentials", deadline: 120, ok: "any" } as const;
+  const { stdout } = await hostOfChange(context, name).ask(hashedFilesScript(table, root), options);
   const files = hashedFiles(stdout, table);
   if (files === undefined) throw new Error(`${name}: what credentials are there is not known: its answer ended early`);
   return files;
@@ -88,11 +88,11 @@ const howToGoOn =
 const credentialsKept = (name: string, why: string): Refusal =>
   new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${why}. Mend that and ${howToGoOn}`);
 
-const notDestroyed = (name: string, left: readonly string[], said: readonly string[]): string =>
-  `${left.length} files with credentials are still on ${name}${said.length === 0 ? "" : ` (${escapeControls(said.slice(0, 3).join("; "))})`}. ` +
+const notDestroyed = (name: string, left: readonly string[], errors: readonly string[]): string =>
+  `${left.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
   `Destroy them there as root: ${sh`shred -u -- ${left.slice(0, 12)}`}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
 
-/** Which files of a host the verified archives on this machine hold. */
+/** The parts of a manifest that show which files its archive holds. */
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifest = z.object({
   host: z.string(),
@@ -104,7 +104,7 @@ const manifest = z.object({
   stored: z.object({ sha256 }).optional(),
 });
 
-/** An archive and what of the wanted its manifest lists. */
+/** An archive, and the wanted files that its manifest lists. */
 interface CandidateArchive {
   readonly archive: string;
   readonly takenAt: string;
@@ -132,15 +132,15 @@ export async function savedFiles(
     if (data?.host !== name || data.machineId !== machine) continue;
     // without that the encrypted file could not be compared with anything
     if (data.encrypted !== undefined && data.stored === undefined) continue;
-    const holds = data.entries.flatMap((entry) => entry.sha256 ?? []).filter((one) => wanted.has(one));
+    const holds = data.entries.flatMap((entry) => entry.sha256 ?? []).filter((hash) => wanted.has(hash));
     listed.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds });
   }
   let saved: Set<string> | undefined;
-  for (const one of listed.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
-    const found = saved;
-    if (found !== undefined && one.holds.every((hash) => found.has(hash))) continue;
-    if ((await hashFile(one.archive).catch(() => "")) !== one.sha256) continue;
-    saved = new Set([...(saved ?? []), ...one.holds]);
+  for (const candidate of listed.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
+    const soFar = saved;
+    if (soFar !== undefined && candidate.holds.every((hash) => soFar.has(hash))) continue;
+    if ((await hashFile(candidate.archive).catch(() => "")) !== candidate.sha256) continue;
+    saved = new Set([...(saved ?? []), ...candidate.holds]);
   }
   return saved;
 }

@@ -1,4 +1,4 @@
-/** The final report: looks at the retired host once more, tells, and keeps what was told. Changes nothing. */
+/** The final report: looks at the retired host once more, and shows and keeps the result. Changes nothing. */
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { Unreachable } from "../openshift/host/facts.ts";
@@ -33,8 +33,8 @@ function lookForCredentials(
   directory: string,
 ): Promise<CredentialFacts | Unreachable> {
   const table = credentialTable(name, directory);
-  const asked = { what: "looking for credentials", deadline: 60, limit: 2 ** 20 };
-  return askHost(hostOfChange(context, name), credentialsScript(table), asked, (stdout) =>
+  const options = { what: "looking for credentials", deadline: 60, limit: 2 ** 20 };
+  return askHost(hostOfChange(context, name), credentialsScript(table), options, (stdout) =>
     credentialFacts(stdout, table),
   );
 }

@@ -1,4 +1,4 @@
-/** Pure: which credentials are on a host, as a script, and the reader of what it prints. Names, subjects and ends of certificates come back; never what is in a key. */
+/** Asks which credentials are on a host. Paths, subjects and expiry dates come back; never a key's content. */
 import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, quote, sh } from "../text/quote.ts";
 import type { Credential } from "./credentials.ts";
@@ -6,7 +6,7 @@ import type { Credential } from "./credentials.ts";
 /** A file or folder that is there. */
 export interface FoundCredential {
   readonly path: string;
-  /** Of the table. */
+  /** Its entry in the table of credentials. */
   readonly of: Credential;
   /** Files in it; undefined for a file. */
   readonly files?: number;
@@ -67,10 +67,10 @@ export const quoteGlob = (glob: string): string =>
     .map((piece) => (piece === "" ? "" : quote(piece)))
     .join("*");
 
-/** What a host said of `credentialsScript`; what is not of its form is left out. */
+/** Reads the output of `credentialsScript`; malformed lines are ignored. */
 export function credentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
   const text = Buffer.from(answerParts(stdout).get("credentials")?.bytes ?? []).toString("latin1");
-  const found = new Map<string, FoundCredential>();
+  const byPath = new Map<string, FoundCredential>();
   let last: string | undefined;
   const lines = text.split("\n").slice(0, 3000);
   for (const line of lines) {
@@ -79,16 +79,16 @@ export function credentialFacts(stdout: string, table: readonly Credential[]): C
     if (file !== null || folder !== null) {
       const of = table[Number((file ?? folder)?.[1])];
       const where = escapeControls(file?.[2] ?? folder?.[3] ?? "");
-      last = of === undefined || found.has(where) ? undefined : where;
+      last = of === undefined || byPath.has(where) ? undefined : where;
       if (of !== undefined && last !== undefined)
-        found.set(last, { path: last, of, ...(folder === null ? {} : { files: Number(folder[2]) }) });
+        byPath.set(last, { path: last, of, ...(folder === null ? {} : { files: Number(folder[2]) }) });
       continue;
     }
-    const one = last === undefined ? undefined : found.get(last);
-    if (one !== undefined && last !== undefined) found.set(last, { ...one, ...certificateIn(line) });
+    const credential = last === undefined ? undefined : byPath.get(last);
+    if (credential !== undefined && last !== undefined) byPath.set(last, { ...credential, ...certificateIn(line) });
   }
   return {
-    found: [...found.values()].filter(({ files }) => files !== 0),
+    found: [...byPath.values()].filter(({ files }) => files !== 0),
     openssl: lines.includes("openssl"),
     whole: lines.includes("end"),
   };

@@ -1,7 +1,4 @@
-/**
- * What opens the cluster and lies on a master, also after it was retired: where, what it opens, and what ends it. The paths and names of this table stand in
- * docs/retired-host.md too, and a test compares the two.
- */
+/** The credentials that stay on a retired master. A test compares this table with docs/retired-host.md. */
 
 /** What makes a credential worthless; the headings of docs/retired-host.md. */
 export type Rotation =
@@ -23,7 +20,7 @@ export interface Credential {
   readonly folders?: readonly string[];
   /** Kept on purpose for a while: destroyed last, and only when nobody needs the way back. */
   readonly lastUndo?: true;
-  /** May open hosts beside this cluster, this program's own way to them included: only a person can tell whether it may go. */
+  /** It may open hosts outside this cluster, so only a person can decide to destroy it. */
   readonly opensOthers?: true;
 }
 
@@ -135,11 +132,13 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
 ];
 
-/** What `credentials: destroy` takes for its own: neither the last way back, nor what opens other hosts. */
+/** What `credentials: destroy` may destroy: neither the last way back, nor keys to other hosts. */
 export const destroyableCredentials = (host: string, backupDirectory: string): readonly Credential[] =>
-  credentialTable(host, backupDirectory).filter((one) => one.lastUndo !== true && one.opensOthers !== true);
+  credentialTable(host, backupDirectory).filter(
+    (credential) => credential.lastUndo !== true && credential.opensOthers !== true,
+  );
 
-/** One line for each way to make what somebody may have copied worthless; the whole of it is in docs/retired-host.md. */
+/** How to make copied credentials worthless, in short; docs/retired-host.md has the details. */
 export const rotationAdvice: Readonly<Record<Rotation, string>> = {
   "OpenShift's CA":
     "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",

@@ -1,4 +1,4 @@
-/** Pure: why nothing may be destroyed on a host. It must be the machine that left, gone from the cluster, with nothing of it at work. */
+/** Credentials are destroyed only on the very machine that left, once it is out of the cluster and switched off. */
 import { successorOf } from "../change/declared-hosts.ts";
 import { membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
@@ -44,15 +44,15 @@ function ofMachine(
     ...typedEntries<object>(world.nodes),
   ];
   const twin = others.find(
-    ([other, one]) =>
-      !(other in change.leaves) && "identity" in one && (one.identity as typeof identity).machineId === machine,
+    ([other, facts]) =>
+      !(other in change.leaves) && "identity" in facts && (facts.identity as typeof identity).machineId === machine,
   );
   return twin === undefined
     ? undefined
     : `${twin[0]} has the same machine id, so nobody can tell which of the two answers`;
 }
 
-/** What cannot be told counts as a reason. */
+/** A cluster that cannot be asked is an objection too. */
 function ofCluster(name: string, { world, change }: DestructionFacts): string | undefined {
   const { cluster } = world;
   const view = stayingEtcd(world, change);
@@ -62,14 +62,14 @@ function ofCluster(name: string, { world, change }: DestructionFacts): string | 
   if (member !== undefined) return `it is still the etcd member ${member.id}`;
   if (cluster.nodes.some((node) => node.name === name)) return "its Node is still there";
   const address = canonicalAddress(change.leaves[name]?.address ?? name);
-  const serves = cluster.endpoints.addresses.some((one) => canonicalAddress(one) === address);
+  const serves = cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address);
   return serves ? "its API is still among the addresses of the kubernetes service" : undefined;
 }
 
 const controlPlaneManifests = ["apiserver.yaml", "controller.yaml", "etcd.yaml"];
 
 function ofHost({ pods, listeners, nodeService }: MasterFacts): string | undefined {
-  const [manifest] = controlPlaneManifests.filter((one) => pods.includes(one));
+  const [manifest] = controlPlaneManifests.filter((file) => pods.includes(file));
   if (manifest !== undefined) return `${manifest} is still among its static pods`;
   if (listeners[0] !== undefined) return `something of its control plane still listens on port ${listeners[0].port}`;
   return nodeService !== undefined && (nodeService.active || nodeService.enabled)

@@ -1,4 +1,4 @@
-/** Pure: which credentials of the table lie on a host, by hash, and what destroys them there, as scripts; and the reader of the first. */
+/** The scripts that hash and destroy a host's credentials, and the commands for doing it by hand. */
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { globExpression, quote, sh } from "../text/quote.ts";
 import { quoteGlob } from "./credentials-script.ts";
@@ -11,18 +11,17 @@ export interface HashedFile {
   readonly sha256: string;
 }
 
-/** Files that one look tells at most: a first master has some for every member of etcd that was ever made. */
+/** The most files of one look: a first master has some for every etcd member that was ever made. */
 const most = 5000;
 
 const relative = (path: string): string => path.replace(/^\//, "");
 
 /**
- * Hashes every regular file of the table. A link is none: what it points to may be anybody's.
- * @param root put in front of every path; for tests
+ * Hashes the table's regular files; a link may point to anybody's file. @param root a prefix of all paths, for tests
  */
 export function hashedFilesScript(table: readonly Credential[], root = ""): string {
-  const files = table.flatMap((one) => one.files ?? []).map((glob) => quoteGlob(relative(glob)));
-  const folders = table.flatMap((one) => one.folders ?? []).map((path) => quote(relative(path)));
+  const files = table.flatMap((credential) => credential.files ?? []).map((glob) => quoteGlob(relative(glob)));
+  const folders = table.flatMap((credential) => credential.folders ?? []).map((path) => quote(relative(path)));
   return scriptInParts(
     sh`list() {
 cd ${`${root}/`} || return
@@ -34,27 +33,24 @@ part files list`,
   );
 }
 
-/**
- * What a host said of `hashedFilesScript`. Only files that the table means count, whatever the host says.
- * @returns undefined when the answer is not whole
- */
+/** Reads the output of `hashedFilesScript`, taking only files of the table; undefined if it was cut off. */
 export function hashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
   const lines = Buffer.from(answerParts(stdout).get("files")?.bytes ?? [])
     .toString("latin1")
     .split("\n")
     .slice(0, most + 1);
   if (!lines.includes("end")) return undefined;
-  const globs = table.flatMap((one) => one.files ?? []).map(globExpression);
-  const folders = table.flatMap((one) => one.folders ?? []);
+  const globs = table.flatMap((credential) => credential.files ?? []).map(globExpression);
+  const folders = table.flatMap((credential) => credential.folders ?? []);
   const isMeant = (path: string): boolean =>
     globs.some((glob) => glob.test(path)) || folders.some((folder) => path.startsWith(`${folder}/`));
-  const found = lines.flatMap((line) => {
-    // sha256sum begins the line of a name with a newline or backslash in it otherwise: such a file is left to people
+  const files = lines.flatMap((line) => {
+    // sha256sum escapes names with a newline or backslash: such files are left to the administrator
     const [, sha256 = "", path = ""] = /^([0-9a-f]{64}) {2}([ -~]{1,400})$/.exec(line) ?? [];
     const isPath = path !== "" && path.split("/").every((part) => part !== "" && part !== "." && part !== "..");
     return isPath && isMeant(`/${path}`) ? [[`/${path}`, sha256] as const] : [];
   });
-  return [...new Map(found)].map(([path, sha256]) => ({ path, sha256 }));
+  return [...new Map(files)].map(([path, sha256]) => ({ path, sha256 }));
 }
 
 /**
@@ -88,22 +84,19 @@ export function destroyFilesScript(machine: string, files: readonly HashedFile[]
 /** Paths a command line names at most: an administrator pastes it. */
 const perCommand = 40;
 
-/**
- * What destroys it all on that host, the last undo last.
- * @param there only these; undefined: nobody looked, and the whole table is meant
- */
+/** Commands that destroy all credentials, backups last. @param there the paths found; undefined: the whole table */
 export function destroyCommands(table: readonly Credential[], there: ReadonlySet<string> | undefined): string[] {
   const commands = (lastUndo: boolean): string[] => {
-    const some = table.filter((one) => (one.lastUndo === true) === lastUndo);
-    const folders = some.flatMap((one) => one.folders ?? []).filter((path) => there?.has(path) ?? true);
+    const some = table.filter((credential) => (credential.lastUndo === true) === lastUndo);
+    const folders = some.flatMap((credential) => credential.folders ?? []).filter((path) => there?.has(path) ?? true);
     if (there === undefined) {
-      const files = some.flatMap((one) => one.files ?? []);
+      const files = some.flatMap((credential) => credential.files ?? []);
       return [...(files.length === 0 ? [] : [`shred -u -- ${files.join(" ")}`]), ...folders.map(emptied)];
     }
-    const globs = some.flatMap((one) => one.files ?? []).map(globExpression);
+    const globs = some.flatMap((credential) => credential.files ?? []).map(globExpression);
     const others = table
-      .filter((one) => !some.includes(one))
-      .flatMap((one) => one.files ?? [])
+      .filter((credential) => !some.includes(credential))
+      .flatMap((credential) => credential.files ?? [])
       .map(globExpression);
     const mine = [...there].filter(
       (path) => globs.some((glob) => glob.test(path)) && (!lastUndo || !others.some((glob) => glob.test(path))),

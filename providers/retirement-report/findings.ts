@@ -1,6 +1,6 @@
 /**
- * Pure: the leftovers, each with the resource whose plan takes it out, or with what is left to the administrator. A resource counts only where the
- * text of its own planned edit no longer names the host in that line: a table of who owns which file would promise more than is done.
+ * Each leftover, with the resource that removes it or with advice for the administrator. A resource counts only if its
+ * planned edit really takes the host out of that line: a table of files would promise more than is done.
  */
 import { editsOfStep } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
@@ -28,8 +28,8 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
     .map((name) => {
       const alike = Object.fromEntries(
         Object.keys(leaves)
-          .filter((one) => one !== name)
-          .map((one) => [one, ""]),
+          .filter((mention) => mention !== name)
+          .map((mention) => [mention, ""]),
       );
       return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
     });
@@ -51,39 +51,41 @@ function removalPlans(world: World, change: Change): { type: string; steps: Step
 export function leftoverFindings(world: World, change: Change): Finding[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
-  const words = new Map(leavingPatterns(world, change).map((one) => [one.name, one.words]));
+  const words = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
   const plans = removalPlans(world, change);
   const api = apiUrls(world, change);
   const unit = nodeServiceOf(world);
   const inFiles = typedEntries(leftovers.hosts).flatMap(([on, facts]) => {
     if (!isReachable(facts)) return [];
-    const told = { api: api(on), unit };
-    const servers = kubeconfigFindings(on, facts, words, change, told);
+    const forAdvice = { api: api(on), unit };
+    const servers = kubeconfigFindings(on, facts, words, change, forAdvice);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
-      const found = { leaving, on, what: path };
+      const place = { leaving, on, what: path };
       const word = words.get(leaving);
       const edit = editFor(plans, on, path);
       const gone = new Set(
         edit && word ? removedLines(edit.edit, path === "/etc/hosts" ? word.short : word.whole) : [],
       );
-      const led = new Set(servers.flatMap((one) => (one.what === path && one.leaving === leaving ? one.lines : [])));
+      const led = new Set(
+        servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
+      );
       const fixed = lines.filter((line) => gone.has(line));
       const left = lines.filter((line) => !gone.has(line) && !led.has(line));
-      const known = facts.kubeconfigs?.find((one) => one.path === path);
+      const known = facts.kubeconfigs?.find((file) => file.path === path);
       const kubeconfig = known && { cluster: known.cluster, isCurrent: false };
-      const advice = adviceFor({ path, leaving, ...told, ...(kubeconfig && { kubeconfig }) });
+      const advice = adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
       // a kubeconfig that is not understood may lead there
       const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
       return [
-        ...(fixed.length > 0 ? [{ ...found, lines: fixed, outcome: { fixedBy: edit?.type ?? "" } }] : []),
-        ...(left.length > 0 ? [{ ...found, lines: left, outcome: { left: advice }, ...(asks && { asks }) }] : []),
+        ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: edit?.type ?? "" } }] : []),
+        ...(left.length > 0 ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }) }] : []),
       ];
     });
     return [...servers, ...others];
   });
   const inCluster = isReachable(leftovers.cluster)
-    ? leftovers.cluster.named.map((one) => objectFinding(one, plans))
+    ? leftovers.cluster.named.map((mention) => objectFinding(mention, plans))
     : [];
   return [
     ...inFiles,
@@ -98,7 +100,7 @@ const nodeServiceOf = ({ hosts }: World): string =>
   Object.values(hosts).flatMap((facts) => (isReachable(facts) ? (facts.nodeService?.unit ?? []) : []))[0] ??
   nodeServiceUnits[0];
 
-/** Whoever uses the file has no other way to the API; undefined: people alone do. */
+/** The program that depends on this kubeconfig; undefined if only people use it. */
 function askerOf(path: string, on: string, { stays }: Change): Asker | undefined {
   if (path.startsWith("/etc/origin/node/")) return "kubelet";
   if (!hasRole(stays, on, "master")) return undefined;
@@ -112,19 +114,19 @@ function kubeconfigFindings(
   { kubeconfigs = [] }: HostLeftovers,
   words: ReadonlyMap<string, HostPatterns>,
   change: Change,
-  told: Pick<AdviceFacts, "api" | "unit">,
+  forAdvice: Pick<AdviceFacts, "api" | "unit">,
 ): Finding[] {
   return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
     [...words].flatMap(([leaving, { short }]): Finding[] => {
       if (linesNaming(server, short).length === 0) return [];
-      const left = adviceFor({ path, leaving, ...told, kubeconfig: { cluster, isCurrent: true } });
+      const left = adviceFor({ path, leaving, ...forAdvice, kubeconfig: { cluster, isCurrent: true } });
       const asks = askerOf(path, on, change);
       return [{ leaving, on, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
     }),
   );
 }
 
-/** Names of the API that lead to a leaving host's address: where no load balancer stands in front of it, DNS has all masters. */
+/** DNS names of the API that resolve to a leaving host, as they do in a cluster without a load balancer. */
 function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMap<string, HostPatterns>): Finding[] {
   const leaving = Object.keys(change.leaves).map((name) => ({
     name,
@@ -133,24 +135,24 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
   return typedEntries(hosts).flatMap(([on, facts]) =>
     (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
       leaving.flatMap((host): Finding[] => {
-        const own = addresses.filter((one) => host.own.has(canonicalAddress(one)));
+        const matching = addresses.filter((address) => host.own.has(canonicalAddress(address)));
         const isItsOwn = linesNaming(name, words.get(host.name)?.short ?? "$^").length > 0;
-        if (own.length === 0 || isItsOwn || host.own.has(canonicalAddress(name))) return [];
-        const others = addresses.filter((one) => !leaving.some((each) => each.own.has(canonicalAddress(one))));
-        const found = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
+        if (matching.length === 0 || isItsOwn || host.own.has(canonicalAddress(name))) return [];
+        const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
+        const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
         const asks = askerByName(name, on, facts, change);
         if (asks === undefined) return [];
         return [
           others.length === 0
             ? {
-                ...found,
+                ...place,
                 asks,
-                outcome: { left: `it leads to ${own.join(", ")} alone: let DNS have the masters that stay` },
+                outcome: { left: `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay` },
               }
             : {
-                ...found,
+                ...place,
                 outcome: {
-                  left: `take ${own.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: whoever tries it first waits`,
+                  left: `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: whoever tries it first waits`,
                 },
               },
         ];
@@ -159,7 +161,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
   );
 }
 
-/** Who asks the API by that name; undefined: it is only another cluster's in those files. */
+/** The program that reaches the API by this name; undefined if no current context uses it. */
 function askerByName(name: string, on: string, facts: HostLeftovers | Unreachable, change: Change): Asker | undefined {
   const { kubeconfigs } = isReachable(facts) ? facts : {};
   if (kubeconfigs === undefined) return "kubelet";
@@ -179,7 +181,7 @@ function editFor(plans: Plans, host: string, path: string): { type: string; edit
   return undefined;
 }
 
-/** Lines of the old text that name the host and that the new one has no more, or has so that they name it no more. */
+/** The numbers of the lines that name the host before the edit, and no longer after it. */
 function removedLines({ before, after }: FileReplacement, word: string): number[] {
   const old = before.text.split("\n");
   const now = after.split("\n");
@@ -189,21 +191,21 @@ function removedLines({ before, after }: FileReplacement, word: string): number[
     if (still >= 0) kept.splice(still, 1);
     return still < 0;
   });
-  // what is kept and is no line of before is one that was edited and still names it: then as many are not taken out
+  // each line that was edited and still names the host counts as not removed
   return changed.slice(kept.length);
 }
 
 const hasStep = (plans: Plans, type: string, is: (step: Step) => boolean): boolean =>
-  plans.some((one) => one.type === type && one.steps.some(is));
+  plans.some((plan) => plan.type === type && plan.steps.some(is));
 
-function objectFinding(one: ObjectMention, plans: Plans): Finding {
-  const { leaving, kind, namespace, name, key } = one;
+function objectFinding(mention: ObjectMention, plans: Plans): Finding {
+  const { leaving, kind, namespace, name, key } = mention;
   const outcome = ((): FindingOutcome => {
     if (namespace === "default" && name === "kubernetes" && key === "addresses")
       return hasStep(plans, "ServiceEndpoints", (step) => step.do === "await-endpoints")
         ? { fixedBy: "ServiceEndpoints" }
         : {
-            left: `\`oc get ${objectWords(one).join(" ")}\`: the API there still runs, or its lease has not run out`,
+            left: `\`oc get ${objectWords(mention).join(" ")}\`: the API there still runs, or its lease has not run out`,
           };
     if (key === "leader" || key === "holderIdentity")
       return hasStep(plans, "StaticPods", (step) => step.do === "disable-manifest" && step.lease)
@@ -211,7 +213,7 @@ function objectFinding(one: ObjectMention, plans: Plans): Finding {
         : {
             left: "it runs out by itself within a minute and another host takes it; if it does not, nobody runs what it stands for: look at the controllers' logs of the masters that stay",
           };
-    return { left: objectAdvice(one) };
+    return { left: objectAdvice(mention) };
   })();
   const object = namespace === "" ? name : `${namespace}/${name}`;
   return { leaving, on: "the cluster", what: `${kind} ${object} (${key})`, lines: [], outcome };

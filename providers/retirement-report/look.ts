@@ -19,22 +19,22 @@ export async function lookForLeftovers(session: LookAccess, world: World, change
   const looked = leavingPatterns(world, change);
   if (looked.length === 0) return {};
   const names = looked.map(({ name }) => name);
-  const words = looked.map((one) => one.words);
-  const seen: Readonly<Record<string, Reached | Unreachable | undefined>> = {
+  const words = looked.map((host) => host.words);
+  const hostFacts: Readonly<Record<string, Reached | Unreachable | undefined>> = {
     ...world.nodes,
     ...world.balancers,
     ...world.hosts,
   };
   const script = hostLeftoversScript(words);
-  const asked = runConcurrently(Object.entries(addressesOf(change.stays)), atOnce, async ([name, address]) => {
-    const facts = seen[name];
+  const answers = runConcurrently(Object.entries(addressesOf(change.stays)), atOnce, async ([name, address]) => {
+    const facts = hostFacts[name];
     // it has just been tried: another time-out would tell nothing new
     const answer = isReachable(facts)
       ? await askHost(session.host(name, address), script, looking(30), (stdout) => hostLeftovers(stdout, names))
       : { unreachable: facts?.unreachable ?? "it was not looked at" };
     return [name, answer] as const;
   });
-  const [hosts, cluster] = await Promise.all([asked, askCluster(session, world, change, names, words)]);
+  const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, names, words)]);
   return { leftovers: { hosts: Object.fromEntries(hosts), cluster } };
 }
 

@@ -1,4 +1,4 @@
-/** RetirementReport: what is told at the end of each host that leaves. Its steps change nothing, unless credentials there are to be destroyed. */
+/** Plans the report on each leaving host, and the destruction of its credentials if that is configured. */
 import type { Step } from "../change/step.ts";
 import type { Change, Planner } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
@@ -11,7 +11,7 @@ import type { Finding } from "./leftovers/finding.ts";
 declare module "../change/step.ts" {
   interface Steps {
     report: {
-      /** Of the host that was retired, and is looked at where it can be reached. */
+      /** The places that still name the retired host. */
       readonly findings: readonly Finding[];
       readonly notSwept: readonly string[];
       /** Why it is not looked at: it is gone. */
@@ -19,12 +19,12 @@ declare module "../change/step.ts" {
       /** The step before has destroyed what it may. */
       readonly destroyed?: true;
     };
-    /** What is there is looked for when it is done. */
+    /** The files are looked for when the step runs. */
     "destroy-credentials": object;
   }
 }
 
-/** One report for each host that leaves; the leftovers that were found are in it, for nothing comes after. What is destroyed is so before, and the report has what is left. */
+/** Credentials are destroyed before the report, so that it lists what is left. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
   return Object.keys(change.leaves).flatMap((host): Step[] => {

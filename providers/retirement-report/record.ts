@@ -29,7 +29,7 @@ export interface RetirementRecord {
   readonly seen?: string;
   /** Places that still name it, each with what to do. */
   readonly stillNamed: readonly string[];
-  /** Of these a resource had to take care, and has not. */
+  /** Leftovers that a resource should have removed. */
   readonly notMended: readonly string[];
   /** Where nobody could look. */
   readonly notSwept: readonly string[];
@@ -74,7 +74,7 @@ export function retirementRecord({
     at,
     stillNamed: split(true),
     notMended: split(false),
-    notSwept: notSwept.map((one) => escapeControls(one)),
+    notSwept: notSwept.map((place) => escapeControls(place)),
     ...(destroyed === true && { destroyed }),
   };
   if (!isReachable(seen)) {

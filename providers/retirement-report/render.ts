@@ -6,7 +6,7 @@ import type { KeptCredential, RetirementRecord } from "./record.ts";
 /** As it is printed at the end of the run; one line each. */
 export function renderReport(name: string, record: RetirementRecord): string[] {
   const { credentials: kept } = record;
-  const loud = record.notMended.map((one) => `STILL THERE: ${one}`);
+  const loud = record.notMended.map((place) => `STILL THERE: ${place}`);
   const still = [...loud, ...record.stillNamed];
   return [
     `${name} is retired. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
@@ -22,7 +22,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
       ? []
       : [
           `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
-          ...indented(record.destroy.map((one) => `$ ${one}`)),
+          ...indented(record.destroy.map((command) => `$ ${command}`)),
         ]),
     ...(kept.length === 0
       ? []
@@ -31,7 +31,9 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
             ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/retired-host.md):"
             : "To make them worthless (docs/retired-host.md):",
           ...indented(
-            [...new Set(kept.map(({ rotation }) => rotation))].map((one) => `${one}: ${rotationAdvice[one]}`),
+            [...new Set(kept.map(({ rotation }) => rotation))].map(
+              (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
+            ),
           ),
         ]),
   ];
@@ -47,7 +49,7 @@ const indented = (lines: readonly string[]): string[] => lines.map((line) => `  
 /** One line for each kind, with the latest end of its certificates. */
 function grouped(kept: readonly KeptCredential[]): string[] {
   return [...new Set(kept.map(({ what }) => what))].map((what) => {
-    const some = kept.filter((one) => one.what === what);
+    const some = kept.filter((credential) => credential.what === what);
     const ends = some.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(some.flatMap(({ subject }) => subject ?? []))];
     const paths = some.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));

@@ -1,7 +1,7 @@
 /**
- * The last word of a decommission: whether the cluster goes on as before, who still names a host that left, and which credentials on it still open the cluster.
- * create/update look at every host that can be reached. With `credentials: destroy` they first destroy those on the host that left which an archive off it holds; otherwise
- * they change nothing. delete forgets. It never destroys backups, etcd's data or ssh keys.
+ * Reports whether the cluster works as before, what still names a retired host, and which credentials are on it. With
+ * `credentials: destroy` an update first destroys those that an off-host archive holds; otherwise it changes nothing.
+ * delete forgets. It never destroys backups, etcd's data or ssh keys.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { proveCluster } from "../cluster-proof/apply.ts";

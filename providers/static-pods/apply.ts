@@ -17,7 +17,7 @@ const moveManifestScript = (manifest: string): string => {
   return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${from} ]; then mv -T --backup=numbered ${from} ${to}; fi && [ ! -e ${from} ]`;
 };
 
-/** The manifest goes, then the process: the kubelet gives it 30 s, and looks for new manifests every 20 s at worst. */
+/** Moves the manifest and waits for the process: the kubelet notices within 20 s, and gives it 30 to end. */
 export async function disableManifest(
   context: StepContext,
   name: string,
@@ -51,8 +51,8 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     120,
     async () => {
       const leases = await lookAtLeases(context);
-      const seen = leavingLeader(leases, context.change);
-      return seen === undefined ? { done: leaseHolders(leases) } : { seen };
+      const leader = leavingLeader(leases, context.change);
+      return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
     2,
   );

@@ -1,4 +1,4 @@
-/** StaticPods: manifests to disabled/. */
+/** Plans to switch off the controllers and APIs of leaving masters. */
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
@@ -30,23 +30,20 @@ export function leaseNotHandedOver(
   return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
 }
 
-/** Who of those that leave leads the controllers still. */
+/** The leaving master that still leads the controllers, if any. */
 export const leavingLeader = (leases: Leases, { leaves }: Pick<Change, "leaves">): string | undefined =>
   Object.keys(leaves).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
-/**
- * The controllers of all that leave first, and then others must hold their leases: what one of them gives up another of them would take. Then the APIs. The etcd pod belongs to
- * EtcdMembership.
- */
+/** All controllers go off before their leases are awaited, or another leaving master could take one; then the APIs. */
 export const planStaticPods: Planner = (world, change) => {
-  const leavers = Object.keys(withRole(change.leaves, "master")).flatMap((host) => {
+  const leaving = Object.keys(withRole(change.leaves, "master")).flatMap((host) => {
     const facts = leavingMasterFacts(world, change, host);
     return facts === undefined ? [] : [{ host, facts }];
   });
-  const last = leavers.findLast(({ facts }) => isPodOn(facts, "controller.yaml", 8444))?.host;
+  const last = leaving.findLast(({ facts }) => isPodOn(facts, "controller.yaml", 8444))?.host;
   return [
-    ...leavers.flatMap(({ host, facts }) => disableManifestSteps(facts, host, "controller.yaml", 8444, host === last)),
-    ...leavers.flatMap(({ host, facts }) =>
+    ...leaving.flatMap(({ host, facts }) => disableManifestSteps(facts, host, "controller.yaml", 8444, host === last)),
+    ...leaving.flatMap(({ host, facts }) =>
       disableManifestSteps(facts, host, "apiserver.yaml", facts.apiPort, false).map((step) => ({
         ...step,
         commands: [withdrawCommands(change.leaves[host]?.address ?? host), ...(step.commands ?? [])],

@@ -1,6 +1,6 @@
 /**
- * Pure: the URL by which whoever asks a leaving master is to reach the API. A kubelet believes only a name that stands in the certificate that the API shows: a load balancer's
- * own address is in none that openshift-ansible makes.
+ * The URL of the API to recommend in place of a leaving master's. A kubelet accepts only names in the API's
+ * certificate, and openshift-ansible never puts a load balancer's own address there.
  */
 import { parse } from "yaml";
 import { z } from "zod";
@@ -22,7 +22,7 @@ interface ApiServer {
   readonly settings: z.infer<typeof masterConfigSchema>;
 }
 
-/** For each host that stays: by a name that all masters' certificates have, else by a master's own, else to be looked up. */
+/** For each staying host: a name in all masters' certificates, else the host's own, else how to look one up. */
 export function apiUrls(world: World, change: Change): (host: string) => ApiUrl {
   const masters = Object.keys(withRole(change.stays, "master")).flatMap((name): ApiServer[] => {
     const facts = world.hosts[name];
@@ -48,10 +48,10 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
     ...declaredUrls(world, change),
   ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
   const isProved = (host: string) =>
-    masters.length > 0 && !isLeaving(host, world, change) && masters.every((one) => isShown(host, one));
+    masters.length > 0 && !isLeaving(host, world, change) && masters.every((master) => isShown(host, master));
   const proved = candidates.filter((url) => isProved(hostIn(url)));
-  const own = new Set(Object.keys(withRole(change.stays, "master")).flatMap((name) => namesOf(name, change)));
-  const best = proved.find((url) => !own.has(canonicalAddress(hostIn(url)))) ?? proved[0];
+  const masterNames = new Set(Object.keys(withRole(change.stays, "master")).flatMap((name) => namesOf(name, change)));
+  const best = proved.find((url) => !masterNames.has(canonicalAddress(hostIn(url)))) ?? proved[0];
   return best && urlWithPort(best);
 }
 
@@ -59,8 +59,10 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
 function ownUrl(master: ApiServer | undefined): string | undefined {
   if (master === undefined) return undefined;
   const { name, facts } = master;
-  const own = [facts.identity.fullName, facts.identity.hostname, name].find((one) => one && isShown(one, master));
-  return own && `https://${bracketed(own)}:${facts.apiPort}`;
+  const hostname = [facts.identity.fullName, facts.identity.hostname, name].find(
+    (candidate) => candidate && isShown(candidate, master),
+  );
+  return hostname && `https://${bracketed(hostname)}:${facts.apiPort}`;
 }
 
 const hostIn = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
@@ -87,20 +89,23 @@ const namesOf = (name: string, change: Change): string[] =>
 
 /** By its name or address, or by a name that leads there alone. */
 function isLeaving(host: string, { leftovers }: World, change: Change): boolean {
-  const own = new Set(Object.keys(change.leaves).flatMap((name) => namesOf(name, change)));
+  const leavingNames = new Set(Object.keys(change.leaves).flatMap((name) => namesOf(name, change)));
   const resolved = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
     isReachable(facts) ? (facts.api ?? []) : [],
   );
   return (
-    own.has(canonicalAddress(host)) ||
-    resolved.some(({ name, addresses }) => name === host && addresses.every((one) => own.has(canonicalAddress(one))))
+    leavingNames.has(canonicalAddress(host)) ||
+    resolved.some(
+      ({ name, addresses }) =>
+        name === host && addresses.every((address) => leavingNames.has(canonicalAddress(address))),
+    )
   );
 }
 
-/** The certificate that this master's API shows to whoever asks for that name is the cluster's own, and has it. */
+/** Asked for this name, the master's API shows the cluster's own certificate, and that covers the name. */
 function isShown(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
   if (servingInfo.certFile !== undefined && !apiCertificatePath.endsWith(`/${servingInfo.certFile}`)) return false;
-  // those are signed by another authority, mostly, which no kubeconfig trusts
+  // named certificates are mostly signed by another authority, which no kubeconfig trusts
   if (servingInfo.namedCertificates.some(({ names }) => names.some((name) => covers(name, host)))) return false;
   const names = facts.certificates.find(({ path }) => path === apiCertificatePath)?.names ?? [];
   return names.some((name) => covers(name, host));
@@ -124,7 +129,7 @@ const masterConfigSchema = z.object({
     .catch({ certFile: undefined, namedCertificates: noNames }),
 });
 
-/** What of master-config.yaml names the API; whatever is not understood there is refused elsewhere. */
+/** The API's names in master-config.yaml; a file that is not understood is refused elsewhere. */
 function apiSettings({ files: { masterConfig } }: MasterFacts): z.infer<typeof masterConfigSchema> {
   try {
     return masterConfigSchema.parse(parse(masterConfig?.text ?? "", { uniqueKeys: false, logLevel: "silent" }) ?? {});

@@ -1,6 +1,6 @@
 /**
- * Pure: the look at the cluster's objects for who is still named there, asked once through a master that stays, and the reader of what it prints. Which
- * object and which of its keys comes back, never a value. A namespace or a kind that the cluster has not is no error.
+ * Searches the cluster's objects for the leaving hosts. Objects and keys come back, never a value. A namespace or kind
+ * that the cluster lacks is no error.
  */
 import { clusterShell } from "../../openshift/cluster/probe.ts";
 import { answerParts, scriptInParts } from "../../openshift/host/framed-answers.ts";
@@ -15,7 +15,7 @@ export interface ObjectMention {
   /** Empty for what belongs to the whole cluster. */
   readonly namespace: string;
   readonly name: string;
-  /** What of it: `addresses`, `leader`, `args`, a key of a ConfigMap, a variable of a container. */
+  /** Where in it: `addresses`, `leader`, `args`, a key of a ConfigMap, a variable of a container. */
   readonly key: string;
 }
 
@@ -84,7 +84,7 @@ const configMap = (namespace: string, name: string): ObjectQuery => ({
   ask: ["configmap", name, "-n", namespace, "-o", `go-template={{$i := .}}${data}`],
 });
 
-/** Where people log in, and what watches etcd: 3.11 writes the first master there, where the cluster was set up with its name as the public one. */
+/** Consoles and monitoring name the first master if the cluster was set up with it as the public name. */
 const consoleQueries: readonly ObjectQuery[] = [
   configMap("openshift-web-console", "webconsole-config"),
   configMap("openshift-console", "console-config"),
@@ -132,7 +132,7 @@ leftovers() {
 part cluster leftovers`);
 }
 
-/** What was said of `clusterLeftoversScript`; what is not of its form is left out. */
+/** Reads the output of `clusterLeftoversScript`; malformed lines are ignored. */
 export function clusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = Buffer.from(answerParts(stdout).get("cluster")?.bytes ?? []).toString("utf8");
   const lines = text.split("\n").slice(0, 1000);
@@ -155,7 +155,7 @@ export function clusterLeftovers(stdout: string, leaving: readonly string[]): Cl
   const unknown = lines.flatMap((line) =>
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
   );
-  // two questions are asked at a time: which answer comes first is chance, and the same cluster has to read the same
+  // two queries run at a time, so their answers are sorted: the same cluster must read the same
   const inOrder = <T>(some: readonly T[]): T[] =>
     some.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {

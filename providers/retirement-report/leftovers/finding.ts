@@ -14,7 +14,7 @@ export interface Finding {
   readonly lines: readonly number[];
   /** The type of the resource that takes it out, or what the administrator does. */
   readonly outcome: FindingOutcome;
-  /** Who of a host that stays asks the leaving one there, and nobody else. */
+  /** The program on a staying host that reaches the API only through the leaving one. */
   readonly asks?: Asker;
 }
 

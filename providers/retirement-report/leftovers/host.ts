@@ -1,6 +1,6 @@
 /**
- * Pure: the look at one host for who is still named there, and the reader of what it prints. Numbers of lines come back, never the lines:
- * they hold secrets. It reads, and it is bounded: in places (a fixed list), in the size of files, in findings and in time.
+ * Searches one host's files for the leaving hosts. Only line numbers come back, since the lines hold secrets. The
+ * search is bounded in paths, file size, findings and time.
  */
 import type { Unreachable } from "../../openshift/host/facts.ts";
 import { scriptInParts, largestFile, answerParts } from "../../openshift/host/framed-answers.ts";
@@ -42,9 +42,9 @@ export interface ApiName {
   readonly addresses: readonly string[];
 }
 
-/** Findings of a host that are still told. */
+/** The most findings of one host. */
 const most = 200;
-/** Seconds the host looks, before it says that it did not look further. */
+/** Seconds after which the search ends, and says so. */
 const searchSeconds = 15;
 
 /**
@@ -121,10 +121,7 @@ const unreadReasons: Readonly<Record<string, string>> = {
   "odd-name": "has a name that is no plain text",
 };
 
-/**
- * What a host said of `hostLeftoversScript`; what is not of its form is left out.
- * @param leaving names, in the script's order
- */
+/** Reads the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
 export function hostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
   const text = Buffer.from(answerParts(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
   const lines = text.split("\n").slice(0, 2000);

@@ -3,7 +3,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { escapeControls } from "../../text/quote.ts";
 
-/** Where a kubeconfig leads as it stands: the server of its current context. A file may name others besides, and 3.11's own do. */
+/** The server of a kubeconfig's current context. A file may name other servers too, as 3.11's own do. */
 export interface KubeconfigFacts {
   readonly path: string;
   /** Its name in the file, as `oc config set-cluster` wants it. */
@@ -18,8 +18,8 @@ export interface KubeconfigFacts {
 const most = 30;
 
 /**
- * `kubeconfigs FILE…` prints each path and the text of the file, in which only these keys have values: where it leads, and nothing that opens anything. What is no
- * `key: value` is left out, line by line, so that the numbers stay. $root is taken off the paths.
+ * `kubeconfigs FILE…` prints each path (without $root) and the file, with all values blanked but those that say where
+ * it leads. Lines that are not `key: value` are emptied, so that the line numbers stay.
  */
 export const kubeconfigsShell = String.raw`kubeconfigs() { [ $# != 0 ] || return 0; root=$root awk '
 function shown(line,  out, before, key, name, value) {
@@ -51,14 +51,14 @@ export function kubeconfigFacts(text: string): KubeconfigFacts[] {
       .slice(end + 1)
       .replaceAll("\r", "")
       .split("\n");
-    const found = end < 0 ? undefined : currentServer(lines.join("\n"));
-    if (found === undefined) return [];
+    const current = end < 0 ? undefined : currentServer(lines.join("\n"));
+    if (current === undefined) return [];
     const leads = (line: string) =>
-      [...line.matchAll(/\bserver["']?: *["']?([^"',{} ]+)/g)].some(([, server]) => server === found.server);
+      [...line.matchAll(/\bserver["']?: *["']?([^"',{} ]+)/g)].some(([, server]) => server === current.server);
     return [
       {
         path: escapeControls(`/${file.slice(0, end)}`),
-        ...found,
+        ...current,
         lines: lines.flatMap((line, n) => (leads(line) ? [n + 1] : [])),
       },
     ];

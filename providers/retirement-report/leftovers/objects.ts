@@ -1,8 +1,8 @@
-/** Pure: what to do where an object of the cluster still names a host that leaves, and no resource of the chain takes it out. */
+/** Advice for objects of the cluster that still name a leaving host, and that no resource edits. */
 import { sh } from "../../text/quote.ts";
 import type { ObjectMention } from "./cluster.ts";
 
-/** How `oc` is told the object. */
+/** The object as arguments of `oc`. */
 export const objectWords = ({ kind, namespace, name }: ObjectMention): string[] => [
   kind.toLowerCase(),
   name,
@@ -10,15 +10,15 @@ export const objectWords = ({ kind, namespace, name }: ObjectMention): string[] 
 ];
 
 interface KnownObject {
-  readonly is: (one: ObjectMention) => boolean;
+  readonly is: (mention: ObjectMention) => boolean;
   /** Without the command that opens the object in an editor. */
-  readonly advice: (one: ObjectMention) => string;
+  readonly advice: (mention: ObjectMention) => string;
 }
 
 const isIn =
   (namespace: string, name?: string) =>
-  (one: ObjectMention): boolean =>
-    one.namespace === namespace && (name === undefined || one.name === name);
+  (mention: ObjectMention): boolean =>
+    mention.namespace === namespace && (name === undefined || mention.name === name);
 
 const forBrowsers =
   "the URL by which browsers reach the masters that stay, the same as masterPublicURL in their master-config.yaml";
@@ -51,14 +51,14 @@ const knownObjects: readonly KnownObject[] = [
   },
 ];
 
-export function objectAdvice(one: ObjectMention): string {
-  const { kind, namespace, name, key } = one;
+export function objectAdvice(mention: ObjectMention): string {
+  const { kind, namespace, name, key } = mention;
   if (kind === "DeploymentConfig") {
     const set = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
     return `\`${set}\`, where <URL> is ${forBrowsers}; its pods are replaced by themselves`;
   }
-  const edit = `\`${sh`oc edit ${objectWords(one)}`}\``;
-  const advice = knownObjects.find(({ is }) => is(one))?.advice(one);
+  const edit = `\`${sh`oc edit ${objectWords(mention)}`}\``;
+  const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);
   return advice === undefined
     ? `it follows by itself where the Service of that name has a selector; otherwise take the address out: ${edit}`
     : `${edit}: ${advice}`;

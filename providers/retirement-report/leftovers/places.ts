@@ -1,4 +1,4 @@
-/** The known places of a cluster's hosts where a master is named, and what to do where it still is and no resource of the chain takes it out. */
+/** The files that may name a master, each with advice for a mention that no resource removes. */
 import { globExpression, sh } from "../../text/quote.ts";
 
 /** Where the API is reached without the hosts that leave. */
@@ -25,15 +25,12 @@ interface KnownPlace {
   /** Absolute; `*` is anything but a slash. */
   readonly globs: readonly string[];
   /** What the administrator does, as an imperative without the place. */
-  advice(found: AdviceFacts): string;
+  advice(facts: AdviceFacts): string;
 }
 
 const oneByOne = "one master at a time, each ready before the next";
 
-/**
- * By KUBECONFIG, since 3.11's `oc config` calls its option otherwise than later ones.
- * @param then what makes whoever uses the file read it anew
- */
+/** Uses KUBECONFIG, since `oc config` of 3.11 names its option differently. `then` says how the file is read anew. */
 function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, then: string): string {
   if (kubeconfig?.isCurrent === false)
     return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
@@ -55,20 +52,20 @@ export const knownPlaces: readonly KnownPlace[] = [
   },
   {
     globs: ["/etc/origin/node/*.kubeconfig"],
-    advice: (found) =>
+    advice: (facts) =>
       kubeconfigAdvice(
-        found,
-        `, then \`systemctl restart ${found.unit}\`; a pod of openshift-sdn there keeps the old address until it is deleted`,
+        facts,
+        `, then \`systemctl restart ${facts.unit}\`; a pod of openshift-sdn there keeps the old address until it is deleted`,
       ),
   },
   {
     globs: ["/etc/origin/master/openshift-master.kubeconfig"],
-    advice: (found) =>
-      kubeconfigAdvice(found, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`),
+    advice: (facts) =>
+      kubeconfigAdvice(facts, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`),
   },
   {
     globs: ["/etc/origin/master/*.kubeconfig", "/root/.kube/config"],
-    advice: (found) => kubeconfigAdvice(found, ""),
+    advice: (facts) => kubeconfigAdvice(facts, ""),
   },
   {
     globs: ["/etc/origin/node/pods/*.yaml"],
@@ -155,8 +152,8 @@ export const knownPlaces: readonly KnownPlace[] = [
 export const knownGlobs: readonly string[] = [...new Set(knownPlaces.flatMap((place) => place.globs))];
 
 /** What to do about a line there that no resource takes out. */
-export const adviceFor = (found: AdviceFacts): string =>
-  knownPlaces.find((place) => place.globs.some((glob) => globExpression(glob).test(found.path)))?.advice(found) ??
+export const adviceFor = (facts: AdviceFacts): string =>
+  knownPlaces.find((place) => place.globs.some((glob) => globExpression(glob).test(facts.path)))?.advice(facts) ??
   "change that line by hand";
 
 /** Where kubeconfigs lie. */

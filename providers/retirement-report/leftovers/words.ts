@@ -1,16 +1,16 @@
-/** Pure: how a host is named in a text, as one expression that the hosts' `grep -iE` and JavaScript understand alike. */
+/** Patterns that find a host in a text, understood alike by `grep -iE` and JavaScript. */
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
 import type { HostAddresses } from "../../openshift/host/facts.ts";
 
 /** What is looked for of one host. */
 export interface HostPatterns {
-  /** Its name and address, each whole: `192.168.55.21` is not `192.168.55.210`, `a.b` not `x.a.b`, `xa.b` or `a.b.c`. */
+  /** Its name and addresses as whole words: `10.0.0.21` is not `10.0.0.210`, nor `a.b` `x.a.b` or `a.b.c`. */
   readonly whole: string;
-  /** The same, and the first label of its name: for `/etc/hosts` and leases, where a short name is a word of its own. */
+  /** The same, and its name without the domain: for `/etc/hosts` and leases. */
   readonly short: string;
 }
 
-/** Neither side of a word may be one of these; `\` only where it escapes more of a name, as corsAllowedOrigins does. */
+/** A word must not touch one of these, nor a `\` that escapes more of a name, as in corsAllowedOrigins. */
 const nameCharacters = "A-Za-z0-9_.";
 const before = `(^|[^${nameCharacters}\\\\-]|\\\\[nrt])`;
 const behind = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\\\\($|[^.-]))`;
@@ -24,10 +24,7 @@ const escaped = (word: string): string =>
     c === "-" ? "\\\\?-" : c === "\\" ? "\\\\" : c === "^" ? "\\^" : `\\\\?[${c}]`,
   );
 
-/**
- * @param address of the host, or all that it is called besides its name
- * @param others every other host that is known: a short name that another one has too says nothing
- */
+/** @param others all other known hosts: a short name that two hosts share identifies neither */
 export function hostPatterns(
   name: string,
   address: string | readonly string[],
@@ -38,11 +35,11 @@ export function hostPatterns(
   const spelt = [...new Set(six.flatMap((word) => [word, canonicalAddress(word)]))];
   const rest = plain.filter((word) => !word.includes(":"));
   const short = name.split(".")[0] ?? "";
-  const isOwn =
-    short !== name && !/^\d*$/.test(short) && Object.keys(others).every((one) => one.split(".")[0] !== short);
+  const isUnique =
+    short !== name && !/^\d*$/.test(short) && Object.keys(others).every((other) => other.split(".")[0] !== short);
   const sixth = spelt.length === 0 ? [] : [`${before6}(${spelt.map(escaped).join("|")})${behind6}`];
   const all = (words: readonly string[]) => [`${before}(${words.map(escaped).join("|")})${behind}`, ...sixth].join("|");
-  return { whole: all(rest), short: all(isOwn ? [...rest, short] : rest) };
+  return { whole: all(rest), short: all(isUnique ? [...rest, short] : rest) };
 }
 
 /** A line that only comments names nobody: the search on the hosts leaves it out, and so does `linesNaming`. */

@@ -93,7 +93,7 @@ const editedPathOf = (step: Step): string => (step.do === "edit-inventory" ? ste
 /** One commit for each work tree. `what` ends its subject, as `retired`; `doing` describes an earlier run's edit. */
 export function commitSteps(
   inventory: InventoryFacts,
-  { edits, own: ownChanges, hosts }: { edits: readonly Step[]; own: OwnChanges; hosts: readonly string[] },
+  { edits, ownChanges, hosts }: { edits: readonly Step[]; ownChanges: OwnChanges; hosts: readonly string[] },
   { what, doing }: { what: string; doing: (hosts: readonly string[]) => string },
   { settings }: Change,
 ): Step[] {

@@ -10,8 +10,8 @@ import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "..
 import {
   type Inventories,
   type InventoryPart,
-  namesInInventory,
   hostsInGroupOrder,
+  namesInInventory,
   readInventories,
 } from "../openshift/inventory/files.ts";
 import { inventoryDifference } from "../openshift/inventory/model/compare.ts";
@@ -20,15 +20,15 @@ import { restoreNames } from "../openshift/inventory/restore.ts";
 import { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import {
-  noOwnChanges,
   type OwnChanges,
   commitSteps,
   committedTexts,
-  uncommittedRefusal,
   hasUncommittedFiles,
+  noOwnChanges,
   ownChangesAmong,
+  uncommittedRefusal,
 } from "./plan-commit.ts";
-import { inventoryEditStep, authorityHolders } from "./plan.ts";
+import { authorityHolders, inventoryEditStep } from "./plan.ts";
 
 /** Masters of a change that stay and are not in `[masters]`; nobody where the inventory is not understood. */
 export const missingMasters = (inventory: InventoryFacts, change: KnownHosts): string[] =>
@@ -103,7 +103,7 @@ interface RestoredInventory {
   /** Path → the copies that its lines are of. */
   readonly from: ReadonlyMap<string, ReadonlySet<string>>;
   /** Why one cannot be put back. */
-  readonly told: readonly string[];
+  readonly notes: readonly string[];
 }
 
 /** @param order who holds the certificate authorities: openshift-ansible takes the first of a group for that */
@@ -113,7 +113,7 @@ function restoreMasters(
   change: Change,
   order: readonly FirstOfGroup[],
 ): RestoredInventory {
-  const [hosts, told]: [string[], string[]] = [[], []];
+  const [hosts, notes]: [string[], string[]] = [[], []];
   const from = new Map<string, Set<string>>();
   let now = texts;
   for (const name of missing)
@@ -124,16 +124,16 @@ function restoreMasters(
         hosts.push(name);
         now = withRestoredFiles(now, made);
       } else
-        told.push(
+        notes.push(
           `${name} works and is not in [masters] of the inventory, and no kept copy has it: put it there by hand`,
         );
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      told.push(`${name} works and is not in [masters] of the inventory: ${error.message}`);
+      notes.push(`${name} works and is not in [masters] of the inventory: ${error.message}`);
     }
   const files = hosts.length === 0 ? [] : mastersLast(now.edited([], order).after, hosts, change);
   const changed = files.filter(({ path }) => from.has(path));
-  return { hosts, texts: new Map(changed.map(({ path, text }) => [path, text])), from, told };
+  return { hosts, texts: new Map(changed.map(({ path, text }) => [path, text])), from, notes };
 }
 
 /** The file with `[masters]` is written last, so that after a kill the next run still finds the host missing. */
@@ -167,12 +167,12 @@ function ownReturns(inventory: InventoryFacts, change: Change, order: readonly F
   return ownChanges ?? noOwnChanges;
 }
 
-function returnPlan(world: World, change: Change): { steps: Step[]; told: readonly string[] } {
+function returnPlan(world: World, change: Change): { steps: Step[]; notes: readonly string[] } {
   const { inventory, ansible } = world;
-  if (!isReachable(inventory)) return { steps: [], told: [] };
+  if (!isReachable(inventory)) return { steps: [], notes: [] };
   const missing = missingMasters(inventory, change).filter((name) => isWorkingMaster(world, name));
   const order = missing.length === 0 && !hasUncommittedFiles(inventory, change) ? [] : authorityHolders(world, change);
-  const { hosts, texts, from, told } = restoreMasters(inventory.texts, missing, change, order);
+  const { hosts, texts, from, notes } = restoreMasters(inventory.texts, missing, change, order);
   const edits = [...texts].flatMap(([path, text]) => {
     const file = inventoryFiles(inventory).find((candidate) => candidate.path === path);
     const doing = `${puttingBack(hosts)} of ${[...(from.get(path) ?? [])].join(", ")}`;
@@ -184,18 +184,18 @@ function returnPlan(world: World, change: Change): { steps: Step[]; told: readon
       ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
       : uncommittedRefusal(inventory, edits, ownChanges, change)?.message;
   if (flaw !== undefined && edits.length > 0)
-    return { steps: [], told: [...told, `${hosts.join(", ")}, not in [masters] of the inventory: ${flaw}`] };
+    return { steps: [], notes: [...notes, `${hosts.join(", ")}, not in [masters] of the inventory: ${flaw}`] };
   const commits = commitSteps(
     inventory,
-    { edits, own: ownChanges, hosts },
+    { edits, ownChanges, hosts },
     { what: "put back", doing: puttingBack },
     change,
   );
-  return { steps: [...edits, ...commits], told };
+  return { steps: [...edits, ...commits], notes };
 }
 
 /** All that are missing, in one edit of each file. */
 export const planInventoryReturn = (world: World, change: Change): Step[] => returnPlan(world, change).steps;
 
 /** Why masters cannot be put back; `read` reports it. */
-export const notesOnReturn = (world: World, change: Change): string[] => [...returnPlan(world, change).told];
+export const notesOnReturn = (world: World, change: Change): string[] => [...returnPlan(world, change).notes];

@@ -50,16 +50,16 @@ export const planInventory: Planner = (world, change) => {
     const edits = nobodyLeaves(change) ? [] : editSteps(inventory, world, change);
     const moves = nobodyLeaves(change) ? [] : moveSteps(inventory, change);
     const ownChanges = ownRemovals(inventory, change, authorityHolders(world, change));
-    const flaw = editRefusal(inventory, { edits, own: ownChanges }, world, change);
+    const flaw = editRefusal(inventory, { edits, ownChanges }, world, change);
     if (flaw !== undefined) throw flaw;
-    const changes = { edits, own: ownChanges, hosts: Object.keys(change.leaves) };
+    const changes = { edits, ownChanges, hosts: Object.keys(change.leaves) };
     return [...moves, ...edits, ...commitSteps(inventory, changes, { what: "retired", doing: takingOut }, change)];
   });
 };
 
 function editRefusal(
   inventory: InventoryFacts,
-  { edits, own: ownChanges }: { edits: readonly Step[]; own: OwnChanges },
+  { edits, ownChanges }: { edits: readonly Step[]; ownChanges: OwnChanges },
   { ansible }: World,
   change: Change,
 ): Refusal | undefined {

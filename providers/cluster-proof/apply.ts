@@ -1,5 +1,5 @@
 /** Checks after the last restart that the cluster works as before. It reports, and never fails the run. */
-import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, askForOutput, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -49,12 +49,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
 
 async function askForProof(context: StepContext, host: string): Promise<ProofFacts> {
   try {
-    const { stdout } = await hostOfChange(context, host).ask(proofProbe(), {
-      what: "asking how the cluster goes on",
-      deadline: 60,
-      ok: "any",
-    });
-    return proofFacts(stdout);
+    return proofFacts(await askForOutput(context, host, proofProbe(), "asking how the cluster goes on", 60));
   } catch (error) {
     return { nodes: [], leases: {}, pending: [], unknown: [messageOf(error)] };
   }

@@ -3,7 +3,7 @@ import { nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -27,14 +27,9 @@ export const mostProofSeconds = 120;
 export function planProof(world: World, change: Change): Step[] {
   const [host] = Object.keys(withRole(change.stays, "master"));
   if (nobodyLeaves(change) || host === undefined) return [];
-  return [
-    {
-      do: "prove-cluster",
-      host,
-      since: Math.max(0, ...Object.keys(withRole(change.stays, "master")).map((name) => startOfApi(world, name))),
-      title: `wait until every Node is Ready, the controllers are led and moved pods run, ${mostProofSeconds} s at most; nothing is changed`,
-    },
-  ];
+  const since = Math.max(0, ...stayingMasters(change).map((name) => startOfApi(world, name)));
+  const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${mostProofSeconds} s at most; nothing is changed`;
+  return [{ do: "prove-cluster", host, since, title }];
 }
 
 function startOfApi({ hosts }: World, name: string): number {

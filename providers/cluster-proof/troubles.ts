@@ -1,7 +1,8 @@
 /** What works worse in the cluster than before the run, one sentence each. */
+import { isEvictable } from "../node-drain/drain-rehearsal.ts";
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/cluster/watched-leases.ts";
-import { isEvictable } from "../node-drain/drain-rehearsal.ts";
+import { groupBy } from "../openshift/haproxy/lines.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import type { NodeBeat, PendingPod, ProofFacts } from "./facts.ts";
 
@@ -128,16 +129,9 @@ function troublesByReason<T extends { readonly name: string }>(
   head: (names: string, isSingle: boolean, first: T) => Trouble,
   reason: (item: T) => string,
 ): Trouble[] {
-  const groups = new Map<string, T[]>();
-  for (const item of some) groups.set(reason(item), [...(groups.get(reason(item)) ?? []), item]);
-  return [...groups].flatMap(([why, group]) => {
-    const [first] = group;
-    if (first === undefined) return [];
-    const names = firstOfList(
-      group.map(({ name }) => name),
-      mostNames,
-    );
-    const { says, passes } = head(names, group.length === 1, first);
-    return [{ says: `${says}${why}`, passes }];
+  return [...groupBy(some, reason)].map(([why, group]) => {
+    const names = group.map(({ name }) => name);
+    const { says, passes } = head(firstOfList(names, mostNames), group.length === 1, group[0]);
+    return { says: `${says}${why}`, passes };
   });
 }

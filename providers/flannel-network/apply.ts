@@ -46,17 +46,13 @@ part ready ready
 ${etcdShell(host.address)}
 value via $via
 ${etcdQuestions}`);
-  await waitForAnswer(
-    context,
-    `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`,
-    120,
-    async () => {
-      const options = { what: "asking etcd and the API", deadline: 90 };
-      const facts = await askHost(host, script, options, masterFacts);
-      if (!isReachable(facts)) return { seen: facts.unreachable };
-      const { etcd, etcdSeen, readiness: api } = facts;
-      if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };
-      return api.ready ? { done: undefined } : { seen: `${api.asked}: ${api.seen}` };
-    },
-  );
+  const what = `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`;
+  await waitForAnswer(context, what, 120, async () => {
+    const options = { what: "asking etcd and the API", deadline: 90 };
+    const facts = await askHost(host, script, options, masterFacts);
+    if (!isReachable(facts)) return { seen: facts.unreachable };
+    const { etcd, etcdSeen, readiness: api } = facts;
+    if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };
+    return api.ready ? { done: undefined } : { seen: `${api.asked}: ${api.seen}` };
+  });
 }

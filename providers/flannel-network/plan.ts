@@ -3,6 +3,7 @@ import { canHaveEtcd } from "../change/host-names.ts";
 import { fileEditStep, fileWithoutLeaving, nobodyEverLeft, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { mapValues } from "../collections.ts";
 import { type FileFacts, type ServiceFacts, isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
@@ -45,11 +46,7 @@ export const planFlannel: Planner = (world, change) => {
 
 /** Nodes whose flannel could not be looked at, with the reason. */
 export const unreachableNodes = (world: World): Record<string, string> =>
-  Object.fromEntries(
-    typedEntries(world.nodes).flatMap(([host, facts]) =>
-      isReachable<NodeFacts>(facts) ? [] : [[host, facts.unreachable]],
-    ),
-  );
+  mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
 function flannelSteps(
   change: Change,
@@ -61,25 +58,12 @@ function flannelSteps(
     file && fileWithoutLeaving(host, file, change, (text, name) => dropEndpoint(text, identityOf(name, change)));
   const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
   const spares = service?.requiredBy ?? [];
-  return [
-    ...(edit
-      ? [fileEditStep(host, edit.edit, `take ${edit.names.join(", ")} out of the etcd endpoints`, edit.names)]
-      : []),
-    ...(restart
-      ? [
-          {
-            do: "restart-flannel" as const,
-            host,
-            title: "restart flanneld, proved active",
-            ...(spares.length === 0
-              ? { commands: ["systemctl restart flanneld.service"] }
-              : {
-                  spares,
-                  commands: [restartAloneCommand],
-                  notes: [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`],
-                }),
-          },
-        ]
-      : []),
-  ];
+  const edits = edit
+    ? [fileEditStep(host, edit.edit, `take ${edit.names.join(", ")} out of the etcd endpoints`, edit.names)]
+    : [];
+  if (!restart) return edits;
+  const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
+  if (spares.length === 0) return [...edits, { ...step, commands: ["systemctl restart flanneld.service"] }];
+  const notes = [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`];
+  return [...edits, { ...step, spares, commands: [restartAloneCommand], notes }];
 }

@@ -18,15 +18,9 @@ export const haproxySettings = (context: StepContext, name: string) => {
 export async function lookAtBalancer(context: StepContext, name: string): Promise<BalancerFacts> {
   const entry = haproxySettings(context, name);
   const facts = await askAtApiPort(entry, context.change, async (api) => {
-    const { stdout } = await hostOfChange(context, name).ask(
-      balancerProbe(balancerProbeOptions(entry, context.change, api)),
-      {
-        what: `looking at ${name}`,
-        deadline: 60,
-        limit: 2 ** 25,
-        ok: "any",
-      },
-    );
+    const probe = balancerProbe(balancerProbeOptions(entry, context.change, api));
+    const options = { what: `looking at ${name}`, deadline: 60, limit: 2 ** 25, ok: "any" } as const;
+    const { stdout } = await hostOfChange(context, name).ask(probe, options);
     return balancerFacts(stdout, entry.config, api);
   });
   if (facts.config.files.length === 0)

@@ -122,12 +122,8 @@ export const planBalancer =
     const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
     const edits = editsBetween(facts, after);
     if (edits.length === 0 && !hasStaleServers(facts)) return [];
-    const waiting =
-      peers.length === 0
-        ? []
-        : [
-            `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`,
-          ];
+    const wait = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
+    const waiting = peers.length === 0 ? [] : [wait];
     return [
       {
         do: "balance",
@@ -208,12 +204,10 @@ function withLostLines(
   name: string,
   change: Change,
 ): HaproxyConfig {
-  try {
-    return restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config;
-  } catch (error) {
-    if (error instanceof Refusal) return config;
-    throw error;
-  }
+  return (
+    unlessRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
+    config
+  );
 }
 
 /** What cannot be put back, with the reason; one line each. */

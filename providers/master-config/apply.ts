@@ -1,5 +1,5 @@
 /** The APIs of masters that stay are restarted, one master at a time, out of the load balancers meanwhile. */
-import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, askForOutput, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-out-of-service.ts";
 import { renewalsIn } from "../openshift/cluster/facts.ts";
@@ -57,11 +57,7 @@ async function askReadiness(
   host: string,
   port: ApiPort,
 ): Promise<{ ready: boolean; seen: string }> {
-  const { stdout } = await hostOfChange(context, host).ask(readinessScript(port), {
-    what: "asking for readiness",
-    deadline: 30,
-    ok: "any",
-  });
+  const stdout = await askForOutput(context, host, readinessScript(port), "asking for readiness", 30);
   return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
@@ -101,12 +97,7 @@ const joinClauses = (...parts: readonly string[]): string => parts.filter((part)
 
 async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
   const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
-  const { stdout } = await hostOfChange(context, name).ask(script, {
-    what: `asking who listens on port ${port}`,
-    deadline: 20,
-    ok: "any",
-  });
-  return stdout.trim();
+  return (await askForOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
 }
 
 /** The longest wait for leading controllers, in seconds; a lease runs out after 15. */
@@ -119,22 +110,14 @@ const takeoverSeconds = 120;
 export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
   const [through = ""] = Object.keys(withRole(context.change.stays, "master"));
   let leases: WatchedLeases = {};
-  await waitForAnswer(
-    context,
-    `the controllers are led before the API of ${name} restarts`,
-    takeoverSeconds,
-    async () => {
-      const { stdout } = await hostOfChange(context, through).ask(leasesProbe(), {
-        what: "asking who leads the controllers",
-        deadline: 60,
-        ok: "any",
-      });
-      const now = Date.now() / 1000;
-      leases = watchLeases(leases, renewalsIn(answerParts(stdout)), now);
-      const idle = unrenewedLeases(leases, now);
-      return idle.length === 0 ? { done: true } : { seen: idle.join("; ") };
-    },
-  );
+  const what = `the controllers are led before the API of ${name} restarts`;
+  await waitForAnswer(context, what, takeoverSeconds, async () => {
+    const stdout = await askForOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
+    const now = Date.now() / 1000;
+    leases = watchLeases(leases, renewalsIn(answerParts(stdout)), now);
+    const idle = unrenewedLeases(leases, now);
+    return idle.length === 0 ? { done: true } : { seen: idle.join("; ") };
+  });
 }
 
 /** Seconds without a listener before the API's log is read; 3.11's API listens after 13 on a quiet machine. */
@@ -172,11 +155,7 @@ export function lastWords(context: StepContext, name: string, port: number, most
 
 async function askLastWords(context: StepContext, name: string): Promise<string> {
   try {
-    const { stdout } = await hostOfChange(context, name).ask(lastWordsScript, {
-      what: "asking what its API said last",
-      deadline: 30,
-      ok: "any",
-    });
+    const stdout = await askForOutput(context, name, lastWordsScript, "asking what its API said last", 30);
     return lastWordsIn(redact(stdout, []));
   } catch (error) {
     return `(its log could not be read: ${messageOf(error)})`;

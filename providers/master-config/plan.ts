@@ -11,12 +11,13 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
-import { type FileReplacement, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { allWithRole, withRole } from "../openshift/host/roles.ts";
 import { clientUrls, dropMaster, dropNoProxy, isEtcdUrl, masterCountOf } from "../openshift/master/config.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
+import { haproxiesIn } from "../settings.ts";
 import { Unanswered, unlessRefused } from "../text/refusal.ts";
 
 declare module "../change/step.ts" {
@@ -72,43 +73,31 @@ export const planMasterConfig: Planner = (world, change) => {
     // the only master cannot leave its pools: its API is away while it restarts, as Preflight says
     const around = isOld && count > 1 ? balancers : [];
     const held = leasesHeldBy(leases, host);
-    const restart: Step[] = !isOld
-      ? []
-      : [
-          {
-            do: "restart-master",
-            host,
-            node,
-            port: facts.apiPort,
-            balancers: around,
-            title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
-            commands: [
-              ...around.map((name) => `${name}: ${describeTakeOut(world, name, host, change)}`),
-              ...(count > 1 ? [withdrawCommands(change.stays[host]?.address ?? host)] : []),
-              "master-restart api",
-              ...around.map((name) => `${name}: put back, proved UP`),
-            ],
-            ...(held.length > 0 &&
-              count > 1 && { notes: [`after the others, since its controllers lead: ${held.join(", ")}`] }),
-          },
-        ];
+    const restart = (): Step => ({
+      do: "restart-master",
+      host,
+      node,
+      port: facts.apiPort,
+      balancers: around,
+      title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
+      commands: [
+        ...around.map((name) => `${name}: ${describeTakeOut(world, name, host, change)}`),
+        ...(count > 1 ? [withdrawCommands(change.stays[host]?.address ?? host)] : []),
+        "master-restart api",
+        ...around.map((name) => `${name}: put back, proved UP`),
+      ],
+      ...(held.length > 0 &&
+        count > 1 && { notes: [`after the others, since its controllers lead: ${held.join(", ")}`] }),
+    });
     // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
-    const back =
-      around.length > 0
-        ? []
-        : balancers
-            .filter((name) => isOutOfPool(world, change, name, host, nobodyLeaves(change)))
-            .map((balancer): Step => ({
-              do: "put-back",
-              host: balancer,
-              balancer,
-              node,
-              title: `put ${host} back into the pools`,
-            }));
+    const out =
+      around.length > 0 ? [] : balancers.filter((name) => isOutOfPool(world, change, name, host, nobodyLeaves(change)));
+    const title = `put ${host} back into the pools`;
+    const back = out.map((balancer): Step => ({ do: "put-back", host: balancer, balancer, node, title }));
     const steps = [
       ...(config ? [fileEditStep(host, config.edit, describeConfigEdit(config.edit, config.names), config.names)] : []),
       ...(env ? [fileEditStep(host, env.edit, `take ${env.names.join(", ")} out of NO_PROXY`, env.names)] : []),
-      ...restart,
+      ...(isOld ? [restart()] : []),
     ];
     return { back, steps };
   });
@@ -127,8 +116,7 @@ export const mastersOutOfPools = (world: World, change: Change): string[] =>
       : [`${host} is out of the pools of ${out.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
   });
 
-const haproxyNames = ({ settings }: Change): string[] =>
-  typedEntries(settings.loadBalancers).flatMap(([name, { kind }]) => (kind === "haproxy" ? [name] : []));
+const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));
 
 const otherHostsThan = (leaving: string, change: Change): string[] =>
   Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);

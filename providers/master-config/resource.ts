@@ -7,7 +7,7 @@ import type { Change, World } from "../change/world.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hostsInBrief } from "../pages/outline.ts";
+import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { restartMaster } from "./apply.ts";
 import { apiNotServing, planMasterConfig } from "./plan.ts";
 
@@ -22,10 +22,7 @@ export const masterConfig = {
   brief: (steps, world, change) => {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
     const out = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
-    const on = hostsInBrief(
-      steps.map(({ host }) => host),
-      change,
-    );
+    const on = stepHostsInBrief(steps, change);
     const turns = restarts.length > 1 ? `, one by one${leaderNote(world, change)}` : "";
     return {
       what: restarts.length > 0 ? "restart API" : "masters",

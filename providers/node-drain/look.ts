@@ -1,8 +1,9 @@
 /** Asks a staying master for the disruption budgets, and for the volumes on leaving hosts. */
 import type { LookAccess } from "../change/look-access.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
-import { type KnownHosts, nodeNames } from "../openshift/host/identity.ts";
+import { mapValues } from "../collections.ts";
 import { type Unknown, isReachable } from "../openshift/host/facts.ts";
+import { type KnownHosts, nodeNames } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -54,14 +55,10 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
 export async function lookAtVolumes(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const { cluster } = world;
   if (!isReachable(cluster)) return {};
-  const hosts = Object.fromEntries(
-    Object.entries(withRole(change.leaves, "node")).flatMap(([name, address]) => {
-      const node = cluster.nodes.find((one) => one.name === name);
-      return node === undefined || isAcceptedGone(name, world, change)
-        ? []
-        : [[name, [address, node.address ?? address]]];
-    }),
-  );
+  const hosts = mapValues(withRole(change.leaves, "node"), (address, name) => {
+    const node = cluster.nodes.find((candidate) => candidate.name === name);
+    return node === undefined || isAcceptedGone(name, world, change) ? undefined : [address, node.address ?? address];
+  });
   const [through] = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
   if (Object.keys(hosts).length === 0 || through === undefined) return {};
   try {

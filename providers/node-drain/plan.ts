@@ -12,7 +12,7 @@ import { type HostAddresses, type Unknown, isReachable, typedEntries } from "../
 import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
 import { addressesOf, withRole } from "../openshift/host/roles.ts";
 import { escapeControls, sh } from "../text/quote.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, unlessRefused } from "../text/refusal.ts";
 import type { BudgetFacts } from "./disruption-budgets.ts";
 import { budgetInWords, finishedPodsInTheWay, isEvictable, namespacedName, rehearseDrain } from "./drain-rehearsal.ts";
 
@@ -55,17 +55,10 @@ export const planDrain: Planner = (world, change) => {
   return leaving.flatMap((node, at): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
+    const commands = [sh`oc adm cordon ${nodeNameOf(node, change)}`];
     const cordon: Step[] = facts.unschedulable
       ? []
-      : [
-          {
-            do: "cordon",
-            host: through,
-            node,
-            title: `make ${node} unschedulable`,
-            commands: [sh`oc adm cordon ${nodeNameOf(node, change)}`],
-          },
-        ];
+      : [{ do: "cordon", host: through, node, title: `make ${node} unschedulable`, commands }];
     const pods = (cluster.pods[node] ?? []).filter(isEvictable);
     if ((pods.length === 0 && facts.unschedulable) || isAcceptedGone(node, world, change)) return cordon;
     // hosts that are drained later are put back with it if this drain is blocked
@@ -234,12 +227,7 @@ export function nodeStanding(world: World, change: Change, node: string): NodeSt
 function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
-  try {
-    return hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length;
-  } catch (error) {
-    if (error instanceof Refusal) return undefined;
-    throw error;
-  }
+  return unlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
 }
 
 /** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */

@@ -36,13 +36,8 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
 /** Only after its member is gone. */
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
   await requireMemberGone(context, step.node);
-  await hostOfChange(context, step.host).run(
-    ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]),
-    {
-      what: `deleting the Node ${step.node}`,
-      deadline: 60,
-    },
-  );
+  const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
+  await hostOfChange(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
   // the resource's closing look sees it once more
   await waitSeconds(2);
   if ((await lookAtCluster(context, step.host)).nodes.some((node) => node.name === step.node))

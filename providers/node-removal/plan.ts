@@ -19,29 +19,27 @@ export const planNodeRemoval: Planner = (world, change) => {
   return Object.keys(withRole(change.leaves, "node")).flatMap((node): Step[] => {
     const service = leavingMasterFacts(world, change, node)?.nodeService;
     const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);
-    return [
-      ...(service !== undefined && (service.active || service.enabled)
-        ? [
-            {
-              do: "stop-node-service" as const,
-              host: node,
-              unit: service.unit,
-              title: `stop and disable ${service.unit}`,
-              commands: [sh`systemctl disable --now ${service.unit}.service`],
-            },
-          ]
-        : []),
-      ...(there
-        ? [
-            {
-              do: "delete-node" as const,
-              host: through,
-              node,
-              title: `delete the Node ${nodeNameOf(node, change)}`,
-              commands: [sh`oc delete node ${nodeNameOf(node, change)}`],
-            },
-          ]
-        : []),
-    ];
+    const steps: Step[] = [];
+    if (service !== undefined && (service.active || service.enabled)) {
+      const commands = [sh`systemctl disable --now ${service.unit}.service`];
+      steps.push({
+        do: "stop-node-service",
+        host: node,
+        unit: service.unit,
+        title: `stop and disable ${service.unit}`,
+        commands,
+      });
+    }
+    if (there) {
+      const commands = [sh`oc delete node ${nodeNameOf(node, change)}`];
+      steps.push({
+        do: "delete-node",
+        host: through,
+        node,
+        title: `delete the Node ${nodeNameOf(node, change)}`,
+        commands,
+      });
+    }
+    return steps;
   });
 };

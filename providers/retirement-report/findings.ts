@@ -5,19 +5,20 @@
 import { editsOfStep } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
+import { mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { type FileReplacement, type Unreachable, typedEntries, isReachable } from "../openshift/host/facts.ts";
+import { type FileReplacement, type Unreachable, isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { identityOf, nodeNameOf } from "../openshift/host/identity.ts";
-import { nodeServiceUnits, masterPaths } from "../openshift/host/paths.ts";
+import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
 import { hasRole } from "../openshift/host/roles.ts";
-import { Refusal } from "../text/refusal.ts";
+import { unlessRefused } from "../text/refusal.ts";
 import { apiUrls } from "./leftovers/api-url.ts";
 import type { ObjectMention } from "./leftovers/cluster.ts";
 import type { Asker, Finding, FindingOutcome } from "./leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "./leftovers/host.ts";
 import { objectAdvice, objectWords } from "./leftovers/objects.ts";
 import { type AdviceFacts, adviceFor, isKubeconfig } from "./leftovers/places.ts";
-import { type HostPatterns, linesNaming, hostPatterns } from "./leftovers/words.ts";
+import { type HostPatterns, hostPatterns, linesNaming } from "./leftovers/words.ts";
 
 /** What is looked for, of each leaving host that is still visited. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
@@ -26,26 +27,14 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
   return Object.keys(leaves)
     .filter((name) => name in world.hosts)
     .map((name) => {
-      const alike = Object.fromEntries(
-        Object.keys(leaves)
-          .filter((mention) => mention !== name)
-          .map((mention) => [mention, ""]),
-      );
+      const alike = mapValues(leaves, (_host, other) => (other === name ? undefined : ""));
       return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
     });
 }
 
 /** The chain's plans by the type of their resource; those that cannot be made plan nothing. */
-function removalPlans(world: World, change: Change): { type: string; steps: Step[] }[] {
-  return change.removals.map(({ type, plan }) => {
-    try {
-      return { type, steps: plan(world, change) };
-    } catch (error) {
-      if (error instanceof Refusal) return { type, steps: [] };
-      throw error;
-    }
-  });
-}
+const removalPlans = (world: World, change: Change): Plans =>
+  change.removals.map(({ type, plan }) => ({ type, steps: unlessRefused(() => plan(world, change)) ?? [] }));
 
 /** Everything that still names a host that leaves; empty when nobody looked for leftovers. */
 export function leftoverFindings(world: World, change: Change): Finding[] {
@@ -142,20 +131,16 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
         const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
         const asks = askerByName(name, on, facts, change);
         if (asks === undefined) return [];
-        return [
-          others.length === 0
-            ? {
-                ...place,
-                asks,
-                outcome: { left: `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay` },
-              }
-            : {
-                ...place,
-                outcome: {
-                  left: `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: whoever tries it first waits`,
-                },
-              },
-        ];
+        if (others.length === 0)
+          return [
+            {
+              ...place,
+              asks,
+              outcome: { left: `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay` },
+            },
+          ];
+        const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: whoever tries it first waits`;
+        return [{ ...place, outcome: { left } }];
       }),
     ),
   );

@@ -53,15 +53,8 @@ export interface RetiredHost {
   readonly destroyed?: boolean;
 }
 
-export function retirementRecord({
-  name,
-  at,
-  findings,
-  notSwept,
-  seen,
-  backupDirectory,
-  destroyed,
-}: RetiredHost): RetirementRecord {
+export function retirementRecord(host: RetiredHost): RetirementRecord {
+  const { name, at, findings, notSwept, seen, backupDirectory, destroyed } = host;
   const mended = (outcome: Finding["outcome"]) =>
     isLeftToPeople(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
   const split = (left: boolean) =>

@@ -1,4 +1,5 @@
 /** Pure: the final report of a retired host, as it is printed. */
+import { groupBy } from "../openshift/haproxy/lines.ts";
 import { firstOfList } from "../text/quote.ts";
 import { rotationAdvice } from "./credentials.ts";
 import type { KeptCredential, RetirementRecord } from "./record.ts";
@@ -8,34 +9,31 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   const { credentials: kept } = record;
   const loud = record.notMended.map((place) => `STILL THERE: ${place}`);
   const still = [...loud, ...record.stillNamed];
-  return [
+  const lines = [
     `${name} is retired. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
     ...indented(still),
     ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
-    ...(record.reachable
-      ? [`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`]
-      : [
-          `It could not be looked at (${record.seen ?? "no answer"}): whoever has its disks has to be taken for the owner of all of these:`,
-        ]),
-    ...(kept.length === 0 ? ["  none of those that are known"] : grouped(kept)),
-    ...(record.destroy.length === 0 || kept.length === 0
-      ? []
-      : [
-          `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
-          ...indented(record.destroy.map((command) => `$ ${command}`)),
-        ]),
-    ...(kept.length === 0
-      ? []
-      : [
-          record.reachable
-            ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/retired-host.md):"
-            : "To make them worthless (docs/retired-host.md):",
-          ...indented(
-            [...new Set(kept.map(({ rotation }) => rotation))].map(
-              (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
-            ),
-          ),
-        ]),
+  ];
+  if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
+  else
+    lines.push(
+      `It could not be looked at (${record.seen ?? "no answer"}): whoever has its disks has to be taken for the owner of all of these:`,
+    );
+  if (kept.length === 0) return [...lines, "  none of those that are known"];
+  lines.push(...grouped(kept));
+  if (record.destroy.length > 0)
+    lines.push(
+      `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
+      ...indented(record.destroy.map((command) => `$ ${command}`)),
+    );
+  return [
+    ...lines,
+    record.reachable
+      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/retired-host.md):"
+      : "To make them worthless (docs/retired-host.md):",
+    ...indented(
+      [...new Set(kept.map(({ rotation }) => rotation))].map((rotation) => `${rotation}: ${rotationAdvice[rotation]}`),
+    ),
   ];
 }
 
@@ -48,8 +46,7 @@ const indented = (lines: readonly string[]): string[] => lines.map((line) => `  
 
 /** One line for each kind, with the latest end of its certificates. */
 function grouped(kept: readonly KeptCredential[]): string[] {
-  return [...new Set(kept.map(({ what }) => what))].map((what) => {
-    const some = kept.filter((credential) => credential.what === what);
+  return [...groupBy(kept, ({ what }) => what)].map(([what, some]) => {
     const ends = some.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(some.flatMap(({ subject }) => subject ?? []))];
     const paths = some.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));

@@ -1,5 +1,5 @@
 /** Static pods go off: the manifest is moved away. */
-import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, askForOutput, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
 import { withDeclaredNames } from "../change/host-names.ts";
 import type { Step } from "../change/step.ts";
 import { clusterFacts } from "../openshift/cluster/facts.ts";
@@ -27,13 +27,8 @@ export async function disableManifest(
   const host = hostOfChange(context, name);
   await host.run(moveManifestScript(manifest), { what: `moving ${manifest} away`, deadline: 30 });
   await waitForAnswer(context, `${name}: port ${port} closed`, 120, async () => {
-    const { stdout } = await host.ask(
-      sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`,
-      {
-        what: `asking for port ${port}`,
-        deadline: 20,
-      },
-    );
+    const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
+    const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
     return stdout.trim() === "" ? { done: true } : { seen: "still listening" };
   });
 }
@@ -61,10 +56,6 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
 
 async function lookAtLeases(context: StepContext): Promise<Leases> {
   const [first = ""] = Object.keys(withRole(context.change.stays, "master"));
-  const { stdout } = await hostOfChange(context, first).ask(clusterProbe([]), {
-    what: "asking who holds the controllers' leases",
-    deadline: 60,
-    ok: "any",
-  });
+  const stdout = await askForOutput(context, first, clusterProbe([]), "asking who holds the controllers' leases", 60);
   return withDeclaredNames(clusterFacts(stdout), context.change).controllers;
 }

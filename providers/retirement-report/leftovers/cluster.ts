@@ -43,40 +43,25 @@ interface ObjectQuery {
   readonly ask: readonly string[];
 }
 
-/** Each is one call, which costs a second on a busy master. */
+/** One call of `oc`, which costs a second on a busy master. */
+const listQuery = (kinds: string, namespace: string, template: string): ObjectQuery => ({
+  what: `${kinds} -n ${namespace}`,
+  ask: [kinds, "-n", namespace, "-o", each(template)],
+});
+
 const controlPlaneQueries: readonly ObjectQuery[] = [
-  {
-    what: "endpoints -n default",
-    ask: ["endpoints", "-n", "default", "-o", each(`{{range .subsets}}${endpointAddresses}{{end}}`)],
-  },
-  {
-    what: "endpoints,configmaps -n kube-system",
-    ask: [
-      "endpoints,configmaps",
-      "-n",
-      "kube-system",
-      "-o",
-      each(
-        `${leader}{{range .subsets}}${endpointAddresses}{{end}}{{if eq $i.metadata.name "calico-config"}}${data}{{end}}`,
-      ),
-    ],
-  },
-  {
-    what: "leases -n kube-system",
-    ask: ["leases", "-n", "kube-system", "-o", each(row("holderIdentity", "{{.spec.holderIdentity}}"))],
-  },
-  {
-    what: "daemonsets,deployments -n kube-service-catalog",
-    ask: [
-      "daemonsets,deployments",
-      "-n",
-      "kube-service-catalog",
-      "-o",
-      each(
-        `{{range .spec.template.spec.containers}}${row("args", `${containerArguments}${containerVariables}`)}{{end}}`,
-      ),
-    ],
-  },
+  listQuery("endpoints", "default", `{{range .subsets}}${endpointAddresses}{{end}}`),
+  listQuery(
+    "endpoints,configmaps",
+    "kube-system",
+    `${leader}{{range .subsets}}${endpointAddresses}{{end}}{{if eq $i.metadata.name "calico-config"}}${data}{{end}}`,
+  ),
+  listQuery("leases", "kube-system", row("holderIdentity", "{{.spec.holderIdentity}}")),
+  listQuery(
+    "daemonsets,deployments",
+    "kube-service-catalog",
+    `{{range .spec.template.spec.containers}}${row("args", `${containerArguments}${containerVariables}`)}{{end}}`,
+  ),
 ];
 
 const configMap = (namespace: string, name: string): ObjectQuery => ({
@@ -90,16 +75,12 @@ const consoleQueries: readonly ObjectQuery[] = [
   configMap("openshift-console", "console-config"),
   configMap("openshift-monitoring", "cluster-monitoring-config"),
   {
-    what: "deploymentconfigs -n default, oauthclients",
-    ask: [
+    ...listQuery(
       "deploymentconfigs,oauthclients",
-      "-n",
       "default",
-      "-o",
-      each(
-        `{{range .redirectURIs}}${row("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${row("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
-      ),
-    ],
+      `{{range .redirectURIs}}${row("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${row("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
+    ),
+    what: "deploymentconfigs -n default, oauthclients",
   },
 ];
 

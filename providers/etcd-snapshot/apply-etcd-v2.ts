@@ -11,7 +11,7 @@ import type { EtcdctlVia } from "../openshift/etcd/command.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { v2BackupScript } from "./snapshot-script.ts";
 
-/** A file on both sides. */
+/** A file that is both on the host and on this machine. */
 export interface StoredCopy extends StoredFile {
   /** On the host. */
   path: string;
@@ -22,26 +22,25 @@ export interface V2BackupOptions extends BackupOptions {
   pod?: string;
 }
 
-/** How one opens it without any of this: only to read its keys. */
+/** How to read its keys without this program. */
 const v2RestoreCommands = [
   "tar -xzf <file> -C <folder>; where <folder>/member/snap/db is missing: head -c -32 <etcd-snapshot of the same run> ><folder>/member/snap/db",
   "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # on ports of its own; write its v2 keys into the cluster with etcdctl, then end it",
 ];
 
 /**
- * Packs the v2 store as a data folder, and brings it here. The snapshot of v3 has to be taken afterwards: its database must not be older.
- * @param deadline seconds for what happens on the host
- * @throws as `takeSnapshot`
+ * Packs the v2 store and copies it here. The v3 snapshot must follow it: its database must not be older.
+ * @param deadline seconds for the work on the host
  */
-export async function takeV2Backup(host: RemoteHost, o: V2BackupOptions, deadline: number): Promise<StoredCopy> {
-  const place = backupPlace("etcd-v2", host.name, o);
-  o.say(`${host.name}: backing up etcd's v2 store`);
+export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
+  const place = backupPlace("etcd-v2", host.name, options);
+  options.say(`${host.name}: backing up etcd's v2 store`);
   const what = `backing up etcd's v2 store as ${place.path}`;
   return orDiscard(host, place, async () => {
-    const { stdout } = await host.run(v2BackupScript(place, o), { what, deadline });
+    const { stdout } = await host.run(v2BackupScript(place, options), { what, deadline });
     const landed = parseAnswer(host, what, () => parseSizeAndHash(stdout));
     const counted = parseAnswer(host, what, () => parseCounted(stdout));
-    return fetchBackup(host, o, "etcd-v2", place, landed, async (arrival) => {
+    return fetchBackup(host, options, "etcd-v2", place, landed, async (arrival) => {
       const here = { entries: 0, files: 0 };
       await readEntries(gunzipped(await arrival.open()), {
         each: ({ type }) => {

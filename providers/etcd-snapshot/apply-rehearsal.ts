@@ -1,4 +1,4 @@
-/** A snapshot is proved by restoring it: into a scratch etcd, whose keys are counted and compared with the live cluster's. */
+/** Proves a snapshot by restoring it into a scratch etcd, and comparing the number of keys with the cluster's. */
 import type { Readable } from "node:stream";
 import {
   chooseEtcd,
@@ -46,24 +46,24 @@ export interface RehearsalOptions {
 }
 
 /**
- * Restores the snapshot and counts its keys. Without a fitting etcd on this machine it is not rehearsed, and `why` says what to do.
- * @throws RemoteError when the snapshot cannot be restored, its keys or revision are not the expected ones, or a host that was named
- *   for it has no fitting etcd; Refusal for an order that cannot be. Nothing may go on then
+ * Restores the snapshot and counts its keys. If this machine has no fitting etcd, `why` says what to do.
+ * @throws RemoteError when the restore fails or differs, or a configured host has no fitting etcd; Refusal for invalid
+ * options
  */
-export async function rehearse(o: RehearsalOptions): Promise<Rehearsal> {
-  if (o.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
-  const runner = o.on === "this machine" ? thisMachine : o.on;
+export async function rehearse(options: RehearsalOptions): Promise<Rehearsal> {
+  if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
+  const runner = options.on === "this machine" ? thisMachine : options.on;
   const looked = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
-  const etcd = chooseEtcd(parseEtcdBinaries(looked.stdout), o.clusterVersion, runner.name);
+  const etcd = chooseEtcd(parseEtcdBinaries(looked.stdout), options.clusterVersion, runner.name);
   if ("why" in etcd) return withoutEtcd(runner, etcd.why);
-  o.say(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
-  const result = await runRehearsal(runner, etcd, o);
+  options.say(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
+  const result = await runRehearsal(runner, etcd, options);
   const restored = { ...readRehearsed(runner, result), where: runner.name };
-  mustEqualLive(runner, o, restored);
+  mustEqualLive(runner, options, restored);
   return { rehearsed: true, ...restored, seconds: Math.round(result.took / 100) / 10 };
 }
 
-/** This machine is only the default; a host that was named is a promise. */
+/** A missing etcd is only an error on a host that the configuration names. */
 function withoutEtcd(runner: ScriptRunner, why: string): Rehearsal {
   if (runner === thisMachine)
     return { rehearsed: false, why: `${why}, or set backup.rehearsal.host to a machine that has it` };
@@ -84,17 +84,17 @@ function rehearsalError(
 async function runRehearsal(
   runner: ScriptRunner,
   etcd: RehearsalPrograms,
-  o: RehearsalOptions,
+  options: RehearsalOptions,
 ): Promise<CommandResult> {
-  const script = rehearsalScript({ ...etcd, bytes: o.bytes, sha256: o.sha256, revision: o.revision });
-  const deadline = rehearsalLimits(o.bytes).whole;
-  const result = await runner.run(script, { what: rehearsalTask, deadline, stdin: o.open, ok: "any" });
+  const script = rehearsalScript({ ...etcd, bytes: options.bytes, sha256: options.sha256, revision: options.revision });
+  const deadline = rehearsalLimits(options.bytes).whole;
+  const result = await runner.run(script, { what: rehearsalTask, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
   const more = { output: result.stderr, exit: result.code };
   throw rehearsalError(
     runner,
     `exit ${result.code}`,
-    rehearsalRemedy(result.code, etcd.version, o.clusterVersion),
+    rehearsalRemedy(result.code, etcd.version, options.clusterVersion),
     more,
   );
 }
@@ -120,19 +120,23 @@ function readRehearsed(
   }
 }
 
-function mustEqualLive(runner: ScriptRunner, o: RehearsalOptions, restored: { revision: string; keys: number }): void {
+function mustEqualLive(
+  runner: ScriptRunner,
+  options: RehearsalOptions,
+  restored: { revision: string; keys: number },
+): void {
   const remedy =
     "this snapshot would not bring the cluster back; take it again, from another member if it happens again";
-  if (restored.revision !== o.revision)
+  if (restored.revision !== options.revision)
     throw rehearsalError(
       runner,
-      `the restored etcd is at revision ${restored.revision}, the snapshot at ${o.revision}`,
+      `the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`,
       remedy,
     );
-  if (restored.keys !== o.keys)
+  if (restored.keys !== options.keys)
     throw rehearsalError(
       runner,
-      `the restored etcd has ${restored.keys} keys at revision ${o.revision}, the live cluster had ${o.keys}`,
+      `the restored etcd has ${restored.keys} keys at revision ${options.revision}, the live cluster had ${options.keys}`,
       remedy,
     );
 }

@@ -1,6 +1,6 @@
 /**
- * etcd's data from one healthy, surviving member: the v3 snapshot, and the v2 store where it is used. Believed by what it is,
- * never by an exit status. On the host nothing changes but the backup folder.
+ * Saves etcd's data from a healthy staying member: the v3 snapshot, and the v2 store where it is used. Each is verified
+ * by its content, never by an exit status. On the host only the backup folder changes.
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -65,56 +65,62 @@ export interface SnapshotOptions extends BackupOptions {
 const savingDeadline = 1800;
 
 /**
- * Takes the snapshot, proves it, and brings it here.
- * @throws RemoteError when a step fails or the snapshot is not what it should be (nothing then has a final name, here or there, and nothing
- *   stays in /var/lib/etcd); Refusal for an order that cannot be
+ * Takes the snapshot, proves it, and copies it here.
+ * @throws RemoteError on failure, which leaves no file under a final name and nothing in /var/lib/etcd; Refusal for
+ * invalid options
  */
-export async function takeSnapshot(host: RemoteHost, o: SnapshotOptions): Promise<SnapshotRecord> {
-  if (!/^https?:\/\/[^\s,/]+$/.test(o.endpoint))
+export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
+  if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
     throw new Refusal(
       "snapshot-unsafe",
-      `refusing to take a snapshot: "${o.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`,
+      `refusing to take a snapshot: "${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`,
     );
-  if (!/^\d+$/.test(o.liveRevision))
+  if (!/^\d+$/.test(options.liveRevision))
     throw new Refusal(
       "snapshot-unsafe",
-      `refusing to take a snapshot: "${o.liveRevision}" is no revision to compare it with`,
+      `refusing to take a snapshot: "${options.liveRevision}" is no revision to compare it with`,
     );
-  const place = backupPlace("etcd-snapshot", host.name, o);
-  const member = await askEndpointStatus(host, o);
-  const v2 = o.v2 ? await takeV2Backup(host, o, savingDeadline) : null;
+  const place = backupPlace("etcd-snapshot", host.name, options);
+  const member = await askEndpointStatus(host, options);
+  const v2 = options.v2 ? await takeV2Backup(host, options, savingDeadline) : null;
   const takenAt = new Date().toISOString();
   const record = await orDiscard(host, place, async (): Promise<SnapshotRecord> => {
-    o.say(`${host.name}: saving etcd's snapshot from ${o.endpoint} (${o.via})`);
-    const taken = (await saveSnapshot(host, o, place)) ?? (await saveSnapshotAgain(host, o, place));
+    options.say(`${host.name}: saving etcd's snapshot from ${options.endpoint} (${options.via})`);
+    const taken = (await saveSnapshot(host, options, place)) ?? (await saveSnapshotAgain(host, options, place));
     const { revision, keys, liveKeys } = taken;
-    mustNotLag(host, o, revision, await askEndpointStatus(host, o));
-    const members = await listSnapshotMembers(host, o);
-    o.say(`${host.name}: revision ${revision} saved, ${megabytes(taken.bytes)}; copying it here`);
+    mustNotLag(host, options, revision, await askEndpointStatus(host, options));
+    const members = await listSnapshotMembers(host, options);
+    options.say(`${host.name}: revision ${revision} saved, ${megabytes(taken.bytes)}; copying it here`);
     let rehearsal: Rehearsal = { rehearsed: false, why: "not yet" };
-    const copy = await fetchBackup(host, o, "etcd-snapshot", place, taken, async (arrival) => {
+    const copy = await fetchBackup(host, options, "etcd-snapshot", place, taken, async (arrival) => {
       await proveSnapshot(host, place.path, arrival);
       const { clusterId, memberId, version } = member;
       const { bytes } = arrival;
       const { sha256 } = taken;
       const order = {
-        on: o.rehearsal,
+        on: options.rehearsal,
         open: () => openWhenRead(arrival.open),
         bytes,
         sha256,
         revision,
         keys: liveKeys,
       };
-      const say = (text: string) => o.say(`${host.name}: ${text}`);
+      const say = (text: string) => options.say(`${host.name}: ${text}`);
       rehearsal = await rehearse({ ...order, clusterVersion: version, say });
       say(describeRehearsal(rehearsal));
-      const from = { endpoint: o.endpoint, via: o.via, clusterId, memberId, version, members };
+      const from = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return { ...from, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(taken.sha256) };
     });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
-  await removeOldBackups(join(o.archive, host.name), host.name, ["etcd-snapshot", "etcd-v2"], o.keep, o.say);
-  o.say(`${host.name}: ${record.archive} is verified`);
+  await removeOldBackups(
+    join(options.archive, host.name),
+    host.name,
+    ["etcd-snapshot", "etcd-v2"],
+    options.keep,
+    options.say,
+  );
+  options.say(`${host.name}: ${record.archive} is verified`);
   return record;
 }
 
@@ -138,19 +144,23 @@ interface SavedSnapshot {
 /** Saves it, and counts the live keys at its revision; undefined when that revision was compacted meanwhile. */
 async function saveSnapshot(
   host: RemoteHost,
-  o: SnapshotOptions,
+  options: SnapshotOptions,
   place: BackupPlace,
 ): Promise<SavedSnapshot | undefined> {
   const what = `saving etcd's snapshot as ${place.path}`;
-  const { stdout } = await host.run(snapshotScript(place, o), { what, deadline: savingDeadline });
+  const { stdout } = await host.run(snapshotScript(place, options), { what, deadline: savingDeadline });
   const taken = parseAnswer(host, what, () => parseSaved(stdout));
-  const liveKeys = await countLiveKeys(host, o, taken.revision);
+  const liveKeys = await countLiveKeys(host, options, taken.revision);
   return liveKeys === undefined ? undefined : { ...taken, liveKeys };
 }
 
-async function saveSnapshotAgain(host: RemoteHost, o: SnapshotOptions, place: BackupPlace): Promise<SavedSnapshot> {
-  o.say(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
-  const again = await saveSnapshot(host, o, place);
+async function saveSnapshotAgain(
+  host: RemoteHost,
+  options: SnapshotOptions,
+  place: BackupPlace,
+): Promise<SavedSnapshot> {
+  options.say(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
+  const again = await saveSnapshot(host, options, place);
   if (again !== undefined) return again;
   const seen = "the snapshot's revision was compacted before it could be done, twice";
   const remedy = "see what compacts etcd all the time, or has written nothing since, and take it again later";
@@ -158,10 +168,18 @@ async function saveSnapshotAgain(host: RemoteHost, o: SnapshotOptions, place: Ba
 }
 
 /** Keys of the live cluster at a revision; undefined when it was compacted. */
-async function countLiveKeys(host: RemoteHost, o: SnapshotOptions, revision: string): Promise<number | undefined> {
+async function countLiveKeys(
+  host: RemoteHost,
+  options: SnapshotOptions,
+  revision: string,
+): Promise<number | undefined> {
   const what = `counting etcd's keys at revision ${revision}`;
   const args = ["get", "", "--prefix", `--rev=${revision}`, "--keys-only", "--limit=1", "-w", "json"];
-  const { code, stdout, stderr } = await host.ask(etcdctlCommand(o.via, 3, args, o), { what, deadline: 60, ok: "any" });
+  const { code, stdout, stderr } = await host.ask(etcdctlCommand(options.via, 3, args, options), {
+    what,
+    deadline: 60,
+    ok: "any",
+  });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
   if (code === 0) return parseAnswer(host, what, () => parseCount(stdout)).count;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: `exit ${code}`, exit: code, output: stderr });
@@ -170,10 +188,13 @@ async function countLiveKeys(host: RemoteHost, o: SnapshotOptions, revision: str
 /** Who was a member, for whoever rebuilds the cluster. */
 async function listSnapshotMembers(
   host: RemoteHost,
-  o: SnapshotOptions,
+  options: SnapshotOptions,
 ): Promise<{ id: string; name: string; peerURLs: string[] }[]> {
   const what = "listing etcd's members";
-  const { stdout } = await host.ask(etcdctlCommand(o.via, 3, ["member", "list"], o), { what, deadline: 30 });
+  const { stdout } = await host.ask(etcdctlCommand(options.via, 3, ["member", "list"], options), {
+    what,
+    deadline: 30,
+  });
   const members = parseAnswer(host, what, () => parseMembers(stdout));
   return members.map(({ id, name, peerURLs }) => ({ id, name, peerURLs }));
 }
@@ -190,9 +211,9 @@ function parseSaved(stdout: string): { bytes: number; sha256: string; revision: 
 }
 
 /** What the member says of itself. `snapshot save` would wait for a dead one until its deadline; this does not. */
-async function askEndpointStatus(host: RemoteHost, o: SnapshotOptions): Promise<EndpointStatus> {
-  const what = `asking etcd at ${o.endpoint} for its status`;
-  const { stdout } = await host.ask(etcdctlCommand(o.via, 3, ["endpoint", "status", "-w", "json"], o), {
+async function askEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
+  const what = `asking etcd at ${options.endpoint} for its status`;
+  const { stdout } = await host.ask(etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options), {
     what,
     deadline: 30,
   });
@@ -203,26 +224,26 @@ async function askEndpointStatus(host: RemoteHost, o: SnapshotOptions): Promise<
 }
 
 /** The snapshot must hold all that was live before it was asked for, and must not be far behind what is live now. */
-function mustNotLag(host: RemoteHost, o: SnapshotOptions, revision: string, now: EndpointStatus): void {
+function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string, now: EndpointStatus): void {
   const wrong = (seen: string, remedy: string) =>
     new RemoteError({ host: host.name, what: "verifying etcd's snapshot", outcome: "failed", seen, remedy });
-  if (BigInt(revision) < BigInt(o.liveRevision))
+  if (BigInt(revision) < BigInt(options.liveRevision))
     throw wrong(
-      `it holds revision ${revision}, the cluster was already at ${o.liveRevision}`,
+      `it holds revision ${revision}, the cluster was already at ${options.liveRevision}`,
       "this member lags; take the snapshot from the one with the highest revision",
     );
-  if (BigInt(now.revision) - BigInt(revision) > lagOf(o))
+  if (BigInt(now.revision) - BigInt(revision) > lagOf(options))
     throw wrong(
       `it holds revision ${revision}, the member is at ${now.revision} by now`,
       "see what writes so much, or allow a greater lag",
     );
 }
 
-function lagOf(o: SnapshotOptions): bigint {
-  return BigInt(o.maximumLag ?? 10_000);
+function lagOf(options: SnapshotOptions): bigint {
+  return BigInt(options.maximumLag ?? 10_000);
 }
 
-/** How one restores without any of this: as one new member, to which the others are added. */
+/** How to restore without this program: as one new member, to which the others are added. */
 function snapshotRestoreCommands(sha256: string): string[] {
   return [
     `sha256sum <file>   # must be ${sha256}; stop etcd on every member first (move its static pod's manifest away)`,
@@ -253,11 +274,7 @@ function rehearsalPlace({ session, change }: StepContext): RehearsalOptions["on"
   return session.host(rehearsal.host, rehearsal.address);
 }
 
-/**
- * What is wrong with a snapshot; undefined when nothing is. etcdctl appends a sha256 of all that precedes it; the database itself is
- * made of pages.
- * @param bytes the whole file, read to its end
- */
+/** What is wrong with a snapshot, if anything. It must be whole pages, followed by their sha256. */
 export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
   const hash = createHash("sha256");
   let size = 0;

@@ -1,4 +1,4 @@
-/** EtcdSnapshot: before anything changes. */
+/** Plans the snapshot of etcd, and the backups of its configuration. */
 import { leavingMasterFacts, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
@@ -23,7 +23,7 @@ declare module "../change/step.ts" {
   }
 }
 
-/** The data from one healthy survivor, the one with the highest revision, and /etc/etcd of each member. */
+/** The data of the healthy staying member with the highest revision, and /etc/etcd of each member. */
 export const planSnapshot: Planner = (world, change) => {
   const candidates = Object.keys(withRole(change.stays, "etcd")).flatMap((host) => {
     const { etcd } = stayingMasterFacts(world, host);
@@ -88,7 +88,7 @@ function describeEtcdctlPlace(via: EtcdctlVia, pod: string): string {
   return via === "master-exec" ? "in the etcd pod, by master-exec" : `in the pod ${pod}, by oc exec`;
 }
 
-/** Whether there is an etcd to rehearse with shows when it is done. */
+/** Whether there is an etcd for the rehearsal is known only when the step runs. */
 function describePlannedRehearsal({ settings }: Change): string {
   const { rehearsal } = settings.backup;
   if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";

@@ -20,7 +20,7 @@ export interface RehearsalScriptOptions extends RehearsalPrograms {
 
 const MiB = 1024 * 1024;
 
-/** How much a rehearsal of a snapshot of that size may take. Times in seconds; together they stay below the hour after which a scratch is swept. */
+/** Times are seconds; together they stay below the hour after which another run removes the scratch folder. */
 export interface RehearsalLimits {
   /** Free bytes that are asked for first: the snapshot, its restored copy, and etcd's own files. */
   readonly room: number;
@@ -62,8 +62,8 @@ export const rehearsalExitCodes = { restore: 3, serve: 4 } as const;
 export const scratchPrefix = "openshift-masters-rehearsal-";
 
 /**
- * Sockets in the working directory, of these very names: etcd wants a port even there. 3.2 also takes them for TCP addresses, a
- * member's URL to resolve and the client's to dial: so they are addresses that need no resolver, of a port that nobody can have.
+ * Unix sockets with these very names. etcd wants a port even here, and 3.2 also resolves and dials them as TCP
+ * addresses: hence addresses that need no resolver, with a port on which nothing can listen.
  */
 const [client, peer] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
 /** Where it answers, from the scratch folder. */
@@ -89,18 +89,18 @@ scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${scratchPrefix}XXXXX
 
 /** One byte more than there should be is read, and no more: whoever sends cannot fill the disk. */
 const receiveSnapshot = (
-  o: RehearsalScriptOptions,
+  options: RehearsalScriptOptions,
   limit: number,
-) => sh`timeout --foreground -k 2 ${limit} head -c ${o.bytes + 1} >work/snapshot.db || die "the snapshot did not come within ${limit} s, or cannot be written to $scratch"
+) => sh`timeout --foreground -k 2 ${limit} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot did not come within ${limit} s, or cannot be written to $scratch"
 bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c 1-64)
-[ "$bytes" = ${o.bytes} ] && [ "$sum" = ${o.sha256} ] || die "$bytes bytes of sha256 $sum came, expected were ${o.bytes} of ${o.sha256}"`;
+[ "$bytes" = ${options.bytes} ] && [ "$sum" = ${options.sha256} ] || die "$bytes bytes of sha256 $sum came, expected were ${options.bytes} of ${options.sha256}"`;
 
 /**
- * Root is given up for nobody, with a group of its own and no others: so that other processes of nobody's, which are not of that
- * group, neither get through the folder above (etcd from 3.5 on uses absolute paths, so it must be passable) nor in by /proc.
- * `part SECONDS PROGRAM …`, in a subshell of its own, becomes a program in the work folder with a clean environment, limits, and an end.
+ * Root becomes the user nobody with a group of its own, so that nobody's other processes get in neither by /proc nor by
+ * the folder above, which etcd 3.5 must be able to pass. `part SECONDS PROGRAM …` replaces its subshell by the program,
+ * in the work folder, with a clean environment, limits and a time-out.
  */
-const dropPrivileges = (l: RehearsalLimits) => sh`as=
+const dropPrivileges = (limits: RehearsalLimits) => sh`as=
 if [ "$(id -u)" = 0 ]; then
   group=$((60706 + $$ % 470))
   as="setpriv --reuid=65534 --regid=$group --clear-groups --no-new-privs"; owner=65534
@@ -108,25 +108,25 @@ if [ "$(id -u)" = 0 ]; then
   $as true 2>/dev/null || die "etcd must not run as root, and neither setpriv nor runuser can make it nobody here"
   chgrp "$group" . && chmod 710 . && chown -R "$owner:$group" work || die "$scratch cannot be given to nobody"
 fi
-part() { cd work || exit 1; ulimit -c 0; ulimit -d ${Math.ceil(l.memory / 1024)}; ulimit -f ${Math.ceil(l.file / 512)}
+part() { cd work || exit 1; ulimit -c 0; ulimit -d ${Math.ceil(limits.memory / 1024)}; ulimit -f ${Math.ceil(limits.file / 512)}
   limit=$1; shift
   exec timeout --foreground -k 2 "$limit" nice -n 10 $as env -i PATH=/usr/bin:/bin HOME=/nonexistent LC_ALL=C ETCDCTL_API=3 "$@"; }
 touch .`;
 
-const restoreSnapshot = (o: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.restore}
-( part ${limit} ${quote(o.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
+const restoreSnapshot = (options: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.restore}
+( part ${limit} ${quote(options.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
 [ "$code" = 0 ] && [ -d work/data/member ] || { tail -n 6 restored >&2
   [ "$code" -ne 124 ] || die "restoring did not end within ${limit} s"
   die "restoring failed with exit $code"; }
 rm -f work/snapshot.db; touch .`;
 
-/** Asked at the snapshot's own revision, and at once: leases begin their whole time anew when an etcd starts, so no key expires meanwhile. */
-const serveRestored = (o: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.serve}
-part ${limit} ${quote(o.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
-until [ -S ${socket} ] && ( part 30 ${quote(o.etcdctl)} --endpoints ${client} --command-timeout 25s \\
-  get '' --prefix --rev=${o.revision} --keys-only --limit=1 -w json ) >answer 2>asked </dev/null
+/** Counts at the snapshot's own revision. Leases start anew with etcd, so no key expires meanwhile. */
+const serveRestored = (options: RehearsalScriptOptions, limit: number) => `bad=${rehearsalExitCodes.serve}
+part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
+until [ -S ${socket} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
+  get '' --prefix --rev=${options.revision} --keys-only --limit=1 -w json ) >answer 2>asked </dev/null
 do
-  ! grep -q 'required revision' asked 2>/dev/null || { tail -n 1 asked >&2; die "the restored etcd does not hold revision ${o.revision}"; }
+  ! grep -q 'required revision' asked 2>/dev/null || { tail -n 1 asked >&2; die "the restored etcd does not hold revision ${options.revision}"; }
   kill -0 "$etcd" 2>/dev/null || { wait "$etcd"; code=$?; etcd=; cat served asked 2>/dev/null | tail -n 6 >&2
     [ "$code" -ne 124 ] || die "etcd did not answer within ${limit} s"
     die "etcd ended with exit $code"; }
@@ -135,33 +135,33 @@ done`;
 
 /** No key can look like these fields: keys come as base64. Without any key there is no count. */
 const printRestored = (
-  o: RehearsalScriptOptions,
+  options: RehearsalScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)
 [ -n "$revision" ] || die "etcdctl gave no revision"
 [ -n "$count" ] || count=0
-printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(o.version)} "$revision" "$count"`;
+printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" "$count"`;
 
 /**
  * Restores what comes by standard input and prints `etcd <version>`, `revision <n>` (where the restored etcd is) and `count <n>`
  * (its keys at `revision`).
  * @throws Refusal for a size, a hash or a revision that is none
  */
-export function rehearsalScript(o: RehearsalScriptOptions): string {
-  if (!/^[0-9a-f]{64}$/.test(o.sha256) || !/^\d{1,19}$/.test(o.revision))
+export function rehearsalScript(options: RehearsalScriptOptions): string {
+  if (!/^[0-9a-f]{64}$/.test(options.sha256) || !/^\d{1,19}$/.test(options.revision))
     throw new Refusal(
       "snapshot-unsafe",
-      `refusing to rehearse a restore: "${o.sha256}" is no sha256, or "${o.revision}" no revision`,
+      `refusing to rehearse a restore: "${options.sha256}" is no sha256, or "${options.revision}" no revision`,
     );
-  const limits = rehearsalLimits(o.bytes);
+  const limits = rehearsalLimits(options.bytes);
   return [
     checkScratchRoom(Math.ceil(limits.room / 1024)),
     atScriptEnd("clean"),
     makeScratch,
-    receiveSnapshot(o, limits.receive),
+    receiveSnapshot(options, limits.receive),
     dropPrivileges(limits),
-    restoreSnapshot(o, limits.restore),
-    serveRestored(o, limits.serve),
-    printRestored(o),
+    restoreSnapshot(options, limits.restore),
+    serveRestored(options, limits.serve),
+    printRestored(options),
   ].join("\n");
 }
 

@@ -1,4 +1,4 @@
-/** Pure: the scripts that take etcd's data, v3 and v2, on a member's host. Nothing of theirs stays in /var/lib/etcd. */
+/** The scripts that save etcd's data, v3 and v2, on a member's host. They leave nothing in /var/lib/etcd. */
 import type { BackupPlace } from "../archive/names.ts";
 import { beginShell, countsShell, packShell, hashShell } from "../archive/shell.ts";
 import { etcdctlCommand, type EtcdctlVia } from "../openshift/etcd/command.ts";
@@ -15,14 +15,14 @@ export interface SnapshotSource {
   readonly run: string;
 }
 
-/** What a killed run (no trap runs then) left there an hour ago and more; a younger one may be at work. */
+/** Removes what a killed run left there over an hour ago; anything newer may be in use. Then checks for room. */
 const clearOld = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
 need=$(du -skx -- ${dataDirectory}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${dataDirectory}/member"
 room ${dataDirectory} "$need"; room "$folder" "$need"`;
 
 /**
- * `snapshot save`, believed by its words and the file only; then `snapshot status`, while the container can still see it; then out
- * of etcd's folder. The temporary file is made beforehand because a container has its own umask and old etcdctls write for all to read.
+ * Saves the snapshot, asks for its status while the container can still see it, then moves it out of etcd's folder. The
+ * temporary file is made beforehand: a container has its own umask, and old etcdctls make it readable for all.
  */
 export function snapshotScript(place: BackupPlace, source: SnapshotSource): string {
   const scratch = `${dataDirectory}/openshift-masters-${source.run}.db`;
@@ -43,8 +43,8 @@ export function snapshotScript(place: BackupPlace, source: SnapshotSource): stri
 }
 
 /**
- * v2 `backup` rewrites ids, so that an etcd starts from it as a new cluster of one; it prints a line per log entry, of which the last are kept. etcd 3.2 writes
- * the v2 part alone. No etcd starts from that once the cluster is one of v3: whoever restores it puts the database of a snapshot beside it that is not older.
+ * v2 `backup` rewrites the ids, so that etcd starts from it as a new cluster of one. etcd 3.2 writes only the v2 part:
+ * to start from it, the database of a snapshot that is not older must be put beside it.
  */
 export function v2BackupScript(place: BackupPlace, source: Omit<SnapshotSource, "endpoint">): string {
   const scratch = `${dataDirectory}/openshift-masters-${source.run}-v2`;

@@ -1,6 +1,6 @@
 /**
- * A master's files, and an etcd member's configuration, as one archive each: one pass of tar to the host's own copy and to this machine at once. Complete,
- * verified on both sides, and listed with a hash for every file. Nothing on the host changes but the backup folder.
+ * Backs up a master's files, or a member's configuration: one pass of tar writes the copy on the host and the one here.
+ * Both are verified, and every file's hash is listed. On the host only the backup folder changes.
  */
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
@@ -58,7 +58,7 @@ export interface BackupOptions {
 /** Seconds for counting and listing; `rpm -qa` alone may take ten. */
 const preparationSeconds = 300;
 
-/** What `archive` writes besides, into the manifest: paths that were left out on purpose. */
+/** `leftOut`: paths that were skipped on purpose, for the manifest. */
 export interface ArchiveOptions extends BackupOptions {
   kind: Extract<BackupKind, "master" | "etcd-config">;
   content: ArchiveContent;
@@ -66,55 +66,68 @@ export interface ArchiveOptions extends BackupOptions {
 }
 
 /**
- * Takes one archive: prepared (counted, room asked), streamed, verified, sealed on both sides, and old ones beyond `keep` removed.
- * @throws RemoteError naming what failed; the host then holds no half archive under a final name, and this machine neither. Refusal
- *   for names that cannot be, and for lack of room here
+ * Takes one archive: prepares, streams, verifies and seals it, then removes old ones beyond `keep`.
+ * @throws RemoteError on failure, which leaves no partial file under a final name; Refusal for an invalid name or too
+ * little room here
  */
-export async function takeArchive(host: RemoteHost, o: ArchiveOptions): Promise<BackupRecord> {
+export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
-  const first = backupPlace(o.kind, host.name, o);
-  o.say(`${host.name}: counting ${o.content.paths.join(", ")}`);
+  const first = backupPlace(options.kind, host.name, options);
+  options.say(`${host.name}: counting ${options.content.paths.join(", ")}`);
   const what = `preparing ${first.path}`;
-  const { stdout } = await host.run(prepareScript(first, o.content), {
+  const { stdout } = await host.run(prepareScript(first, options.content), {
     what,
     deadline: preparationSeconds,
     limit: 2 ** 24,
   });
   const prepared = parseAnswer(host, what, () => parsePrepared(stdout));
-  const place = backupPlace(o.kind, host.name, o, prepared.ending);
+  const place = backupPlace(options.kind, host.name, options, prepared.ending);
   return orDiscard(host, place, async () => {
-    o.say(
+    options.say(
       `${host.name}: ${prepared.count} entries, at most ${megabytes(prepared.announced)}; packing and copying them here`,
     );
     const listing = listWhilePassing(prepared.ending === "tar.gz");
     let sha256 = "";
-    const arrival = await receiveFile(host, deliveryOf(host, o, place, prepared, listing.tap), async (arrived) => {
-      const counted = parseAnswer(host, `packing ${place.path}`, () => parseCounted(arrived.said));
-      for (const note of counted.notes) o.say(`${host.name}: ${note}`);
-      const listed = await listing.done;
-      checkCounts(host, place, listed, counted);
-      sha256 = await sealOnHost(host, arrived, { place, ...retained(o, host) }, o.say);
-      return manifest(host, o, place, prepared, counted, listed, { ...arrived, sha256 }, started);
-    }).catch(async (error: unknown) => {
-      // what was not readable as a tar is told by the reader, not by the stream that then broke
+    const arrival = await receiveFile(
+      host,
+      deliveryOf(host, options, place, prepared, listing.tap),
+      async (arrived) => {
+        const counted = parseAnswer(host, `packing ${place.path}`, () => parseCounted(arrived.said));
+        for (const note of counted.notes) options.say(`${host.name}: ${note}`);
+        const listed = await listing.done;
+        checkCounts(host, place, listed, counted);
+        sha256 = await sealOnHost(host, arrived, { place, ...retained(options, host) }, options.say);
+        return manifest(host, options, place, prepared, counted, listed, { ...arrived, sha256 }, started);
+      },
+    ).catch(async (error: unknown) => {
+      // if the tar was unreadable, report the reader's error and not the broken stream
       throw await listing.failure(host, place, error);
     });
-    await removeOldBackups(join(o.archive, host.name), host.name, [o.kind], o.keep, o.say);
+    await removeOldBackups(join(options.archive, host.name), host.name, [options.kind], options.keep, options.say);
     const { entries, files } = await listing.done;
-    o.say(`${host.name}: ${arrival.archive} is verified: ${entries} entries, ${megabytes(arrival.bytes)}`);
+    options.say(`${host.name}: ${arrival.archive} is verified: ${entries} entries, ${megabytes(arrival.bytes)}`);
     return backupRecord(place, { ...arrival, sha256 }, files, new Date(started).toISOString());
   });
 }
 
-const retained = (o: ArchiveOptions, host: RemoteHost) => ({ keep: o.keep, pattern: namePattern(o.kind, host.name) });
+const retained = (options: ArchiveOptions, host: RemoteHost) => ({
+  keep: options.keep,
+  pattern: namePattern(options.kind, host.name),
+});
 
-const deliveryOf = (host: RemoteHost, o: ArchiveOptions, place: BackupPlace, prepared: Prepared, tap: PassThrough) => ({
+const deliveryOf = (
+  host: RemoteHost,
+  options: ArchiveOptions,
+  place: BackupPlace,
+  prepared: Prepared,
+  tap: PassThrough,
+) => ({
   script: streamScript(place, prepared.ending),
-  what: `packing ${o.content.paths.join(", ")} into ${place.path}`,
+  what: `packing ${options.content.paths.join(", ")} into ${place.path}`,
   announced: prepared.announced,
-  into: join(o.archive, host.name, place.file),
-  encryption: o.encryption,
-  say: o.say,
+  into: join(options.archive, host.name, place.file),
+  encryption: options.encryption,
+  say: options.say,
   tap,
 });
 
@@ -176,7 +189,7 @@ const backupRecord = (place: BackupPlace, arrival: Hashed, files: number, takenA
 
 function manifest(
   host: RemoteHost,
-  o: ArchiveOptions,
+  options: ArchiveOptions,
   place: BackupPlace,
   prepared: Prepared,
   counted: ArchiveCounts,
@@ -186,17 +199,17 @@ function manifest(
 ): object {
   return {
     format: 1,
-    kind: o.kind,
+    kind: options.kind,
     host: host.name,
     machineId: prepared.machineId,
-    run: o.run,
+    run: options.run,
     ...backupRecord(place, arrival, counted.files, new Date(started).toISOString()),
     seconds: (Date.now() - started) / 1000,
-    encrypted: o.encryption === undefined ? undefined : { recipient: o.encryption.recipient },
+    encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
     restore: manualRestore(place, arrival),
     paths: prepared.paths,
     absent: prepared.absent,
-    leftOut: o.leftOut ?? [],
+    leftOut: options.leftOut ?? [],
     notes: counted.notes,
     packages: prepared.packages,
     tools: [...prepared.tools, `node: ${process.version}`],
@@ -205,7 +218,7 @@ function manifest(
   };
 }
 
-/** How one restores without any of this. */
+/** How to restore without this program. */
 function manualRestore(place: BackupPlace, arrival: Hashed): string[] {
   const z = place.file.endsWith(".gz") ? "z" : "";
   const open = arrival.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;

@@ -1,4 +1,4 @@
-/** MasterBackup: before anything changes. */
+/** Plans the backups of the masters. */
 import { masterContent } from "../archive/archive-script.ts";
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
@@ -34,9 +34,11 @@ function backupStep(host: string, world: World, change: Change): Step {
   const facts = world.hosts[host];
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, keep, encrypt } = change.settings.backup;
-  // only what is saved is destroyed at the end
+  // credentials are destroyed only if an archive holds them, so they are backed up too
   const destroyed = change.settings.credentials === "destroy" && host in change.leaves;
-  const files = destroyed ? destroyableCredentials(host, directory).flatMap((one) => one.files ?? []) : [];
+  const files = destroyed
+    ? destroyableCredentials(host, directory).flatMap((credential) => credential.files ?? [])
+    : [];
   const mounted = pathsBeyond(masterContent.paths, [...saved, ...pathsBeyond(saved, files)]);
   const encrypted = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
   return {

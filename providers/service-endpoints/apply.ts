@@ -10,8 +10,10 @@ import { messageOf } from "../text/refusal.ts";
 /** The APIs take a stopped one's address out themselves, at once or when its lease ends. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
   await waitForAnswer(context, "the kubernetes service names exactly the masters that stay", 90, async () => {
-    const seen = (await lookAtCluster(context, step.host)).endpoints.addresses.toSorted();
-    return seen.join() === step.addresses.toSorted().join() ? { done: true } : { seen: seen.join(", ") || "none" };
+    const addresses = (await lookAtCluster(context, step.host)).endpoints.addresses.toSorted();
+    return addresses.join() === step.addresses.toSorted().join()
+      ? { done: true }
+      : { seen: addresses.join(", ") || "none" };
   });
 }
 

@@ -12,7 +12,8 @@ export interface ClusterBefore {
 /** What was seen first stays, whatever is seen later. */
 export function withFirstSeen(before: ClusterBefore, cluster: ClusterFacts | Unreachable): ClusterBefore {
   if ("unreachable" in cluster) return before;
-  const seen = cluster.nodes.length === 0 ? undefined : cluster.nodes.map(({ name, ready }) => [name, ready] as const);
-  const nodes = before.nodes ?? (seen && Object.fromEntries(seen));
+  const readiness =
+    cluster.nodes.length === 0 ? undefined : cluster.nodes.map(({ name, ready }) => [name, ready] as const);
+  const nodes = before.nodes ?? (readiness && Object.fromEntries(readiness));
   return { ...(nodes && { nodes }), pods: { ...cluster.pods, ...before.pods } };
 }

@@ -10,7 +10,7 @@ export type Leases = Readonly<Record<string, string>>;
 
 const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 
-/** Seconds after which a lease that is not renewed, while others are, was left behind by an upgrade. (A lease in use runs out after 15.) */
+/** A lease this many seconds older than the others was left behind by an upgrade; one in use lasts 15. */
 const abandonedAfter = 300;
 
 /** A lease as its holder wrote it last. */
@@ -23,21 +23,21 @@ export interface Renewal {
 /** Lease → who renewed it last, and when. */
 export type Renewals = Readonly<Record<string, Renewal>>;
 
-/** @param rows `name|holder|time of the last renewal`, or `name|annotation` where those are in JSON; a lease may come more than once */
+/** @param rows `name|holder|renewal time` or `name|JSON annotation`; a lease may come more than once */
 export function renewalsFrom(rows: readonly string[]): Renewals {
-  const found = rows.map((row) => {
+  const parsed = rows.map((row) => {
     const [name = "", ...rest] = row.split("|");
     const record = rest.join("|");
     const inJson = (key: string) => new RegExp(`"${key}":"([^"]*)"`).exec(record)?.[1] ?? "";
     const [holder = "", renewed = ""] = record.startsWith("{") ? [inJson("holderIdentity"), inJson("renewTime")] : rest;
     return { name, holder: holderHost(holder), renewed, at: Date.parse(renewed) / 1000 || undefined };
   });
-  const held = found.filter(({ name, holder }) => leaseNames.includes(name) && holder !== "");
+  const held = parsed.filter(({ name, holder }) => leaseNames.includes(name) && holder !== "");
   const last = Math.max(...held.map(({ at = 0 }) => at));
   const used = held.filter(({ at = last }) => last - at < abandonedAfter);
   return Object.fromEntries(
     leaseNames.flatMap((name) => {
-      const [latest] = used.filter((one) => one.name === name).toSorted((a, b) => (b.at ?? 0) - (a.at ?? 0));
+      const [latest] = used.filter((lease) => lease.name === name).toSorted((a, b) => (b.at ?? 0) - (a.at ?? 0));
       return latest === undefined ? [] : [[name, { holder: latest.holder, renewed: latest.renewed }]];
     }),
   );
@@ -55,11 +55,11 @@ const guideHolder = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a
 const holderHost = (identity: string): string =>
   escapeControls(identity.trim().replace(uuid, "").replace(guideHolder, "$1"));
 
-/** Who still leads, for a message: the host with its leases, or nobody that is known. Undefined: other hosts hold all leases. */
+/** The host with its leases, for a message; undefined only if other hosts are known to hold all leases. */
 export function describeRemainingLeader(leases: Leases, host: string): string | undefined {
   if (Object.keys(leases).length === 0) return "nobody that can be asked";
-  const own = leasesHeldBy(leases, host);
-  return own.length === 0 ? undefined : `${host} (${own.join(", ")})`;
+  const held = leasesHeldBy(leases, host);
+  return held.length === 0 ? undefined : `${host} (${held.join(", ")})`;
 }
 
 /** The leases that a host holds, whatever it calls itself. */

@@ -5,8 +5,8 @@ import { scriptInParts } from "../host/framed-answers.ts";
 import { masterPaths } from "../host/paths.ts";
 
 /**
- * `o …` is `oc …`, bounded. Without a cache each one asks for all groups of the API first, which costs more than the question; so they share one, in memory, for as long
- * as the script takes. Where that cannot be had, HOME is in /proc, and nothing is kept.
+ * `o …` is `oc …` with a time-out. The calls of a script share a cache in memory, since discovering the API's groups
+ * costs more than a question. If that folder cannot be made, HOME is in /proc and nothing is cached.
  */
 export const clusterShell = `home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) || home=/proc/self
 ${atScriptEnd('[ "$home" = /proc/self ] || rm -rf "$home"')}
@@ -28,9 +28,9 @@ export const leasesProbe = (): string => scriptInParts(`${clusterShell}\n${askLe
  */
 export function clusterProbe(leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string {
   const pods = `{range .items[*]}{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
-  const seen = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"\\n"}{end}`;
+  const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"\\n"}{end}`;
   return scriptInParts(`${clusterShell}
-checked nodes o get nodes -o ${quote(`jsonpath=${seen}`)}
+checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
 checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}
 ${askLeases}
 ${leaving.map((name) => `checked ${quote(`pods:${name}`)} o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${nodes[name] ?? name}`)} -o ${quote(`jsonpath=${pods}`)}`).join("\n")}`);

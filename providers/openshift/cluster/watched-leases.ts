@@ -1,4 +1,4 @@
-/** Whether the controllers' leases are held and renewed, without trusting any clock but one: what was seen to change between two questions is alive. */
+/** Watches the controllers' leases without trusting the hosts' clocks: a lease that changes is being renewed. */
 import type { Renewals } from "./leases.ts";
 
 /** A lease as several answers showed it. */
@@ -8,7 +8,7 @@ interface WatchedLease {
   readonly renewed: string;
   /** When that was first seen, in seconds by the clock of whoever asks. */
   readonly since: number;
-  /** It had been seen otherwise before: somebody has written it in between. */
+  /** It has changed since an earlier answer. */
   readonly moved: boolean;
 }
 

@@ -220,21 +220,18 @@ export function parseCount(stdout: string): { revision: string; count: number } 
 /** The line with a JSON list in output that may hold warnings too; an empty list where there is none. */
 export const jsonListIn = (output: string): string => output.split("\n").find((line) => line.startsWith("[")) ?? "[]";
 
-/** The command does not exist there: etcdctl does not know it (3.2 prints its help), or the etcd that it asks does not. */
+/** etcdctl lacks the command (3.2 prints its help), or the etcd that it asks does. */
 export const isNotOffered = (output: string): boolean =>
   /unknown (?:command|flag)|Endpoint related commands|code = Unimplemented|unknown (?:method|service)/i.test(output);
 
-/**
- * Why there is no answer, in one line: the error that etcdctl ended with, else its last line. JSON is left out, as 3.3 and later write
- * their log.
- */
+/** Why there is no answer: etcdctl's last error, else its last line that is not from the JSON log. */
 export function reasonIn(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "" && !/^(?:[[{]|null$)/.test(line));
   const reason = lines.findLast((line) => line.startsWith("Error")) ?? lines.at(-1) ?? "no answer";
   return escapeControls(reason.replace(/^Error:\s*/, "").trim()).slice(0, 200);
 }
 
-/** JSON whose bare integers become strings: `JSON.parse` would round ids and revisions above 2^53. Strings pass untouched. */
+/** Parses JSON with integers as strings: `JSON.parse` would round ids and revisions above 2^53. */
 function exactJson(json: string, what: string): unknown {
   const token = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
   const quoted = json.replace(token, (match) => (/^-?\d+$/.test(match) ? `"${match}"` : match));
@@ -260,10 +257,7 @@ function trimmedLines(output: string): string[] {
     .filter((line) => line !== "");
 }
 
-/**
- * Log lines of etcdctl, its flags and gRPC, 3.2 to 3.4, which come in the same stream. Errors are not among them: one may be all that
- * came, and then there was no answer.
- */
+/** Log lines of etcdctl 3.2 to 3.4. Errors are not among them: an error must not pass for an empty answer. */
 const logLines = [
   /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ [DINTW] \| /,
   /^\{"level":"(?:debug|info|warn)",/,

@@ -34,7 +34,7 @@ done ;; esac; done; }
 IFS=:; set -f; set -- $PATH; set +f; unset IFS
 look "$@" /usr/local/bin /usr/bin /opt/etcd /opt/etcd/bin /opt/etcd-*`;
 
-/** Reads what `etcdBinariesScript` printed; a line that is not understood, or a path that is no plain text, is left out. */
+/** Reads the output of `etcdBinariesScript`; malformed lines and unprintable paths are ignored. */
 export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
   return stdout.split("\n").flatMap((line) => {
     const [, program, version = "", path = ""] = /^(etcd|etcdctl|etcdutl) (\S{1,40}) (\/[ -~]+)$/.exec(line) ?? [];
@@ -52,14 +52,14 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
  * @throws Refusal when the cluster's version is none
  */
 export function chooseEtcd(
-  found: readonly EtcdBinary[],
+  binaries: readonly EtcdBinary[],
   cluster: string,
   at: string,
 ): RehearsalPrograms | { why: string } {
   const wanted = releaseOf(cluster);
   if (wanted === undefined)
     throw new Refusal("answer-not-understood", `etcd's version "${cluster.slice(0, 40)}" is not like 3.4.23`);
-  const etcds = found.filter(({ program, version }) => program === "etcd" && version !== "");
+  const etcds = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
   const remedy = `install etcd ${wanted.text} or later on ${at}`;
   const [first] = etcds;
   if (first === undefined) return { why: `no etcd on ${at}: install etcd ${wanted.text} or later` };
@@ -73,16 +73,16 @@ export function chooseEtcd(
       why: `etcd ${first.version} on ${at} is ${other ? "of another major release" : "older"} than the cluster's ${cluster}: ${remedy}`,
     };
   }
-  const sets = able.flatMap((etcd) => programsBeside(etcd, found) ?? []);
+  const sets = able.flatMap((etcd) => programsBeside(etcd, binaries) ?? []);
   const tools = minorNumber(best.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
   return sets[0] ?? { why: `etcd ${best.version} on ${at} has no ${tools} of its own release: install ${tools} there` };
 }
 
-function programsBeside(etcd: EtcdBinary, found: readonly EtcdBinary[]): RehearsalPrograms | undefined {
+function programsBeside(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): RehearsalPrograms | undefined {
   const folder = etcd.path.slice(0, etcd.path.lastIndexOf("/"));
   const beside = ({ path }: EtcdBinary) => (path.startsWith(`${folder}/`) ? 0 : 1);
   const tool = (wanted: EtcdBinary["program"]) =>
-    found
+    binaries
       .filter(({ program, version }) => program === wanted && version !== "" && sameMinor(version, etcd.version))
       .toSorted((a, b) => beside(a) - beside(b))[0]?.path;
   const [etcdctl, etcdutl] = [tool("etcdctl"), tool("etcdutl")];

@@ -7,7 +7,7 @@ import { masterPaths } from "../host/paths.ts";
 export type EtcdctlVia = "host" | "master-exec" | "oc-exec";
 
 export interface EtcdctlTarget {
-  /** `https://ip:2379`, several joined by commas; the member's certificates go with it. Absent for a command that asks no member. */
+  /** `https://ip:2379`, several joined by commas; absent for a command that asks no member. */
   readonly endpoint?: string | undefined;
   /** Name of the etcd pod; needed for `oc-exec` only. */
   readonly pod?: string | undefined;
@@ -19,7 +19,7 @@ export const certificateOptions = (api: 2 | 3): string[] => {
   return [cert, "/etc/etcd/peer.crt", key, "/etc/etcd/peer.key", ca, "/etc/etcd/ca.crt"];
 };
 
-/** oc keeps a cache below HOME: in /proc it cannot, and nothing is written. */
+/** oc writes a cache below HOME; with HOME in /proc it writes nothing. */
 export const adminEnvironment = `KUBECONFIG=${masterPaths.adminKubeconfig} HOME=/proc/self`;
 
 /** The etcd pod of a node: a static pod is shown under its manifest's name and the node's. */

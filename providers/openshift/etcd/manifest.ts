@@ -24,7 +24,7 @@ export function probeEndpoints(yaml: string): string[] {
 /** The words of the probe's command; one that a shell runs (`sh -c "etcdctl --endpoints …"`) is split at its blanks. */
 function probeCommand(yaml: string): string[] {
   const containers = arrayOrEmpty(fieldOf(fieldOf(parseManifest(yaml), "spec"), "containers"));
-  const etcd = containers.find((one) => fieldOf(one, "name") === "etcd") ?? containers[0];
+  const etcd = containers.find((container) => fieldOf(container, "name") === "etcd") ?? containers[0];
   const command = arrayOrEmpty(fieldOf(fieldOf(fieldOf(etcd, "livenessProbe"), "exec"), "command"));
   return command.flatMap((word) => (typeof word === "string" ? word.split(/\s+/) : []));
 }
@@ -51,8 +51,8 @@ const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (val
  */
 export function ownEndpoint(yaml: string, host: HostIdentity): string | undefined {
   const named = probeEndpoints(yaml).filter((url) => !isLoopback(url));
-  const own = named.find((url) => isAddressOf(host, hostIn(url)));
-  if (own !== undefined || named.length === 0) return own;
+  const endpoint = named.find((url) => isAddressOf(host, hostIn(url)));
+  if (endpoint !== undefined || named.length === 0) return endpoint;
   throw new Refusal(
     "manifest-names-others",
     `the liveness probe of etcd asks ${escapeControls(named.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,

@@ -1,7 +1,4 @@
-/**
- * Asks all members of etcd from one master at the same moment: how far each is, and whether all hold the same data. Only declared
- * addresses are asked.
- */
+/** Asks all members of etcd at the same moment for their revision and data hash, at declared addresses only. */
 import { escapeControls, sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { Unknown } from "../host/facts.ts";
@@ -36,7 +33,7 @@ export interface MemberSurvey {
   readonly through: string;
   /** How often the members were asked; this is their last answer. */
   readonly looks: number;
-  /** The one up to which the data was hashed, decimal; empty: no hash was asked for. */
+  /** The revision up to which the data was hashed, decimal; empty if no hash was asked for. */
   readonly revision: string;
   /** By declared name. */
   readonly members: Readonly<Record<string, SurveyedMember>>;
@@ -68,10 +65,10 @@ wait`);
 
 /** The members with their status, as they answered `surveyScript`. */
 export function withStatus(
-  asked: Readonly<Record<string, MemberAddress>>,
+  members: Readonly<Record<string, MemberAddress>>,
   stdout: string,
 ): Record<string, SurveyedMember> {
-  return readSurveyAnswers(asked, stdout, "status", (member, text) => {
+  return readSurveyAnswers(members, stdout, "status", (member, text) => {
     const status = answerFromMember(member, parseEndpointStatus(jsonListIn(text)));
     return { ...member, status, hash: undefined, seen: status === undefined ? reasonIn(text) : "" };
   });
@@ -139,14 +136,16 @@ export const revisionOf = (status: EndpointStatus | undefined): string =>
 export function commonRevision(members: Readonly<Record<string, SurveyedMember>>): string {
   const known = revisionsOf(Object.values(members));
   const [newest] = known.toSorted(descending);
-  const common = known.filter((one) => newest !== undefined && newest - one <= largestLag).toSorted(descending);
+  const common = known
+    .filter((revision) => newest !== undefined && newest - revision <= largestLag)
+    .toSorted(descending);
   return String(common.at(-1) ?? "");
 }
 
 const revisionsOf = (members: readonly SurveyedMember[]): bigint[] =>
   members.flatMap(({ status }) => (revisionOf(status) === "" ? [] : [BigInt(revisionOf(status))]));
 
-const descending = (one: bigint, other: bigint): number => (one > other ? -1 : one < other ? 1 : 0);
+const descending = (first: bigint, second: bigint): number => (first > second ? -1 : first < second ? 1 : 0);
 
 /** Members that hold different data: a group of names for each hash; empty when all hold the same. */
 export function differingData({

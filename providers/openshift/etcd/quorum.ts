@@ -1,7 +1,4 @@
-/**
- * Whether members may leave etcd, and in which order. Pure arithmetic on what was observed; the caller observes again before each
- * step.
- */
+/** Whether members may leave etcd, and in which order. The caller looks again before each removal. */
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 
@@ -82,22 +79,22 @@ export const largestLag = 1000n;
  * - Order: dead members, then learners, then healthy ones, the leader last; ties as listed. No other order is safer at any step.
  */
 export function decideRemovals({ members, leaving, acknowledge, planned }: RemovalQuestion): RemovalDecision {
-  const leavers = members.filter((member) => leaving.includes(member.name));
-  const survivors = members.filter((member) => !leaving.includes(member.name));
-  const tolerance = { before: quorumState(members).tolerance, after: quorumState(survivors).tolerance };
-  if (leavers.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
-  const best = leavers.toSorted((one, other) => rank(one) - rank(other));
+  const going = members.filter((member) => leaving.includes(member.name));
+  const staying = members.filter((member) => !leaving.includes(member.name));
+  const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
+  if (going.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
+  const best = going.toSorted((first, second) => rank(first) - rank(second));
   const order =
     planned === undefined
       ? best
-      : best.toSorted((one, other) => plannedPosition(planned, one) - plannedPosition(planned, other));
-  const removals = order.map((leaver, n): MemberRemoval => {
+      : best.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
+  const removals = order.map((member, n): MemberRemoval => {
     const [before, after] = [n, n + 1].map((removed) => quorumState(membersWithout(members, order.slice(0, removed))));
-    return { name: leaver.name, id: leaver.id, before: before ?? quorumState([]), after: after ?? quorumState([]) };
+    return { name: member.name, id: member.id, before: before ?? quorumState([]), after: after ?? quorumState([]) };
   });
-  const left = survivors.filter((member) => !member.learner).length;
+  const left = staying.filter((member) => !member.learner).length;
   const reasons = [
-    ...ambiguousNames(leavers),
+    ...ambiguousNames(going),
     ...(left === 0
       ? [
           new Refusal(
@@ -106,8 +103,8 @@ export function decideRemovals({ members, leaving, acknowledge, planned }: Remov
           ),
         ]
       : []),
-    ...survivors.flatMap(ailments),
-    ...laggards(members, survivors),
+    ...staying.flatMap(ailments),
+    ...laggards(members, staying),
     ...members.flatMap(alarms),
     ...severalVersions(members),
     ...(left === 0 ? [] : lostQuorum(removals)),
@@ -145,8 +142,8 @@ const membersWithout = (members: readonly ObservedMember[], some: readonly Obser
 
 const memberLabel = ({ name, id }: ObservedMember): string => `${name || "(no name)"} (${id})`;
 
-function ambiguousNames(leavers: readonly ObservedMember[]): Refusal[] {
-  const names = leavers.map((member) => member.name);
+function ambiguousNames(going: readonly ObservedMember[]): Refusal[] {
+  const names = going.map((member) => member.name);
   const twice = new Set(names.filter((name, index) => names.indexOf(name) !== index));
   return [...twice].map(
     (name) =>
@@ -158,31 +155,31 @@ function ambiguousNames(leavers: readonly ObservedMember[]): Refusal[] {
   );
 }
 
-function ailments(survivor: ObservedMember): Refusal[] {
+function ailments(member: ObservedMember): Refusal[] {
   const refused = (code: RefusalCode, state: string, remedy: string) => [
-    new Refusal(code, `refusing to remove a member while survivor ${memberLabel(survivor)} ${state}: ${remedy} first`, {
-      about: survivor.id,
+    new Refusal(code, `refusing to remove a member while survivor ${memberLabel(member)} ${state}: ${remedy} first`, {
+      about: member.id,
     }),
   ];
-  if (!survivor.started) return refused("survivor-unstarted", "has not started", "repair it");
-  if (!survivor.healthy) return refused("survivor-ill", "is not healthy", "repair it");
-  return survivor.learner
+  if (!member.started) return refused("survivor-unstarted", "has not started", "repair it");
+  if (!member.healthy) return refused("survivor-ill", "is not healthy", "repair it");
+  return member.learner
     ? refused("survivor-learner", "is a learner, which has no vote", "promote it, or remove it,")
     : [];
 }
 
-function laggards(members: readonly ObservedMember[], survivors: readonly ObservedMember[]): Refusal[] {
+function laggards(members: readonly ObservedMember[], staying: readonly ObservedMember[]): Refusal[] {
   const revisions = members.flatMap(({ revision }) => (revision === "" ? [] : [BigInt(revision)]));
-  const newest = revisions.reduce((most, one) => (one > most ? one : most), 0n);
-  return survivors.flatMap((survivor) => {
-    const lag = survivor.revision === "" ? 0n : newest - BigInt(survivor.revision);
+  const newest = revisions.reduce((most, revision) => (revision > most ? revision : most), 0n);
+  return staying.flatMap((member) => {
+    const lag = member.revision === "" ? 0n : newest - BigInt(member.revision);
     if (lag <= largestLag) return [];
     return [
       new Refusal(
         "survivor-behind",
-        `refusing to remove a member while survivor ${memberLabel(survivor)} is ${lag} revisions behind the newest ` +
-          `(it has ${survivor.revision}, another ${newest}): wait until it has caught up, or repair it, first`,
-        { about: survivor.id },
+        `refusing to remove a member while survivor ${memberLabel(member)} is ${lag} revisions behind the newest ` +
+          `(it has ${member.revision}, another ${newest}): wait until it has caught up, or repair it, first`,
+        { about: member.id },
       ),
     ];
   });
@@ -199,7 +196,7 @@ function alarms(member: ObservedMember): Refusal[] {
   ];
 }
 
-/** The versions that are known are of several minor releases: patches of one work together for good. */
+/** The known versions belong to several minor releases; patches of one release work together. */
 export const haveSeveralVersions = (members: readonly ObservedMember[]): boolean =>
   new Set(members.flatMap(({ version }) => /^\d+\.\d+/.exec(version)?.[0] ?? [])).size > 1;
 
@@ -232,23 +229,23 @@ function lostQuorum(removals: readonly MemberRemoval[]): Refusal[] {
   return [];
 }
 
-/** The first step of a planned order, the last left out, to a state without fault tolerance where the best order has some. */
+/** Refuses a planned order that passes through a state without fault tolerance, if the best order does not. */
 function exposures(
   members: readonly ObservedMember[],
   order: readonly ObservedMember[],
   best: readonly ObservedMember[],
 ): Refusal[] {
-  for (const [n, leaver] of order.slice(0, -1).entries()) {
+  for (const [n, member] of order.slice(0, -1).entries()) {
     const after = quorumState(membersWithout(members, order.slice(0, n + 1)));
     const better = quorumState(membersWithout(members, best.slice(0, n + 1)));
     if (after.tolerance > 0 || better.tolerance <= 0) continue;
-    const first = best.find((one) => !order.slice(0, n + 1).includes(one)) ?? leaver;
+    const first = best.find((candidate) => !order.slice(0, n + 1).includes(candidate)) ?? member;
     return [
       new Refusal(
         "better-order",
-        `refusing to remove ${leaver.name} from etcd before ${first.name}: ${after.healthy} of ${after.members} members healthy would ` +
+        `refusing to remove ${member.name} from etcd before ${first.name}: ${after.healthy} of ${after.members} members healthy would ` +
           `tolerate no failure, and with ${first.name} first etcd tolerates ${better.tolerance}; run this again, which plans that order`,
-        { about: leaver.name },
+        { about: member.name },
       ),
     ];
   }

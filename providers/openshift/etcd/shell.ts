@@ -1,4 +1,4 @@
-/** Shell functions that run etcdctl on a master, wherever it is installed there. */
+/** Shell for a host of etcd: runs etcdctl wherever it is installed, and sets etcd's data aside. */
 import { quote, sh } from "../../text/quote.ts";
 import { bracketed } from "../host/addresses.ts";
 import { adminEnvironment, certificateOptions } from "./command.ts";
@@ -31,10 +31,7 @@ checked status e3 endpoint status -w json
 checked health e3 endpoint health
 checked alarms e3 alarm list`;
 
-/**
- * Already so when `from` is not there. Not done, by exit code 1 and one line of stderr: while an etcd may still use it, or the new name is taken.
- * @param manifest of the static pod
- */
+/** Renames etcd's data, if it is there. Exits with 1 while an etcd may use it, or if the new name is taken. */
 export const setAsideScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
   sh`[ -e ${from} ] || exit 0
 if [ -e ${manifest} ]; then echo 'etcd.yaml is still among the static pods' >&2; exit 1; fi

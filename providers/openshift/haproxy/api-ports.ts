@@ -10,8 +10,8 @@ import type { BalancerFacts } from "./facts.ts";
 import { identityAtBalancer } from "./switch.ts";
 
 /**
- * Asks as configured, or at the usual port; where the API does not answer there, at those that the files bind for the masters, and then by the names that share such a port.
- * @param ask `api` is `host:port`; absent: the first of these
+ * Tries the configured or usual port, then the ports that the files bind for the masters, then their SNI names.
+ * @param ask is given `host:port`, or nothing for the first try
  */
 export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
   { address, api }: HaproxySettings,

@@ -68,8 +68,8 @@ function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | strin
   );
   const ports = new Map<ConfigSection | string, Set<number | undefined>>();
   for (const [section, targets] of targetsBySection(lines)) {
-    const own = new Set((bound.get(section) ?? []).flatMap((line) => bindsOf(line).map(({ port }) => port)));
-    for (const to of new Set([section, ...targets])) ports.set(to, new Set([...(ports.get(to) ?? []), ...own]));
+    const boundPorts = new Set((bound.get(section) ?? []).flatMap((line) => bindsOf(line).map(({ port }) => port)));
+    for (const to of new Set([section, ...targets])) ports.set(to, new Set([...(ports.get(to) ?? []), ...boundPorts]));
   }
   return ports;
 }
@@ -95,12 +95,12 @@ function bindsOf({ file, number, section, keyword, words }: ConfigLine): Bind[] 
   return written
     .split(",")
     .filter(isTcp)
-    .map((one) => ({
+    .map((address) => ({
       file: file.path,
       section: section.title,
       line: number,
-      address: addressPart(one),
-      port: portPart(one),
+      address: addressPart(address),
+      port: portPart(address),
     }));
 }
 

@@ -1,7 +1,7 @@
 import { type ConfigFile, type ConfigLine, readConfigLines } from "./lines.ts";
 import { type ServerLine, serverLines } from "./servers.ts";
 
-/** The files that haproxy reads, in the order of its command line. Their lines are read when they are first asked for, and kept. */
+/** The files that haproxy reads, in the order of its command line; each is parsed once, when first needed. */
 export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
   readonly files: readonly T[];
   #lines: readonly ConfigLine[] | undefined;
@@ -23,7 +23,7 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
     return (this.#servers ??= serverLines(this.lines));
   }
 
-  /** The files with these texts; a file that keeps its text is the object given, and so is the configuration when all do. */
+  /** The configuration with other texts. Unchanged files, and an unchanged configuration, keep their identity. */
   withTexts(textOf: (file: ConfigFile) => string): HaproxyConfig {
     const files = this.files.map((file): ConfigFile => {
       const text = textOf(file);

@@ -26,11 +26,11 @@ export interface FilePlace extends ServerPlace {
   readonly file: string;
 }
 
-/** `file` is a path; `port` as written behind the address, undefined when it is missing, relative (`+1000`) or no number. */
+/** `file` is a path; `port` is undefined when it is missing, relative (`+1000`) or no number. */
 export interface FileEntry extends ServerEntry {
   readonly file: string;
   readonly port: number | undefined;
-  /** Where it has no port of its own: those at which clients come in, which it takes over; none when they cannot be told. */
+  /** A server without a port takes the client's: these, or none if they are not known. */
   readonly clientPorts: readonly number[];
   /** Disabled by `disableHostServers`; what an administrator disabled is not ours to enable. */
   readonly marked: boolean;
@@ -77,7 +77,7 @@ export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostI
   return serversOfHost(servers, host).map(entryReader(lines));
 }
 
-/** What `disableHostServers` writes: haproxy's own word, and a comment that marks it as ours, not an administrator's. */
+/** What `disableHostServers` writes; the comment tells it from an administrator's `disabled`. */
 const ourMark = " disabled #openshift-masters";
 const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(ourMark);
 

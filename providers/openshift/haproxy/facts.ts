@@ -68,7 +68,7 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
     active: /^ActiveState=(active|reloading)$/m.test(service),
     canReload: /^CanReload=yes$/m.test(service),
     version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
-    workers: words.some((one) => one === "-W" || one === "-Ws"),
+    workers: words.some((word) => word === "-W" || word === "-Ws"),
     unloaded: isUnloaded(parts),
     stats: stats?.state === 0 ? statsOrNothing(partText(stats)) : undefined,
     socket: socket.join(" "),
@@ -89,21 +89,24 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
 const fileNumbers = (parts: ReadonlyMap<string, AnswerPart>): number[] =>
   [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
-/** The declared file or folder must be among those that the running haproxy reads: editing another one would change nothing. */
+/** The declared path must be among those that the running haproxy reads, or an edit would have no effect. */
 function configFiles(parts: ReadonlyMap<string, AnswerPart>, path: string): { files: FileFacts[]; filesSeen: string } {
-  const found = fileNumbers(parts).map((n) => {
+  const listed = fileNumbers(parts).map((n) => {
     const written = escapeControls(partText(parts.get(`path:${n}`)));
     return { written, real: partWord(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
   });
-  if (found.length === 0) return { files: [], filesSeen: "no answer" };
+  if (listed.length === 0) return { files: [], filesSeen: "no answer" };
   const configured = partWord(parts.get("configured"));
   const isDeclared =
-    configured !== "" && found.some(({ real }) => real === configured || real.startsWith(`${configured}/`));
-  const unread = found.find(({ part }) => part?.state !== 0);
+    configured !== "" && listed.some(({ real }) => real === configured || real.startsWith(`${configured}/`));
+  const unread = listed.find(({ part }) => part?.state !== 0);
   if (unread !== undefined) return { files: [], filesSeen: `${unread.written}: ${String(unread.part?.state)}` };
-  if (!isDeclared && path !== found[0]?.written)
-    return { files: [], filesSeen: `haproxy there reads ${found.map(({ written }) => written).join(" and ")} instead` };
-  return { files: found.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesSeen: "" };
+  if (!isDeclared && path !== listed[0]?.written)
+    return {
+      files: [],
+      filesSeen: `haproxy there reads ${listed.map(({ written }) => written).join(" and ")} instead`,
+    };
+  return { files: listed.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesSeen: "" };
 }
 
 /** A file was written by us if the copy that we keep of the old one is at most so many seconds older or newer. */

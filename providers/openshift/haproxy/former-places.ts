@@ -62,7 +62,7 @@ export function placeLostServers(
 /** Stands for the end of a section, which it always has. */
 const SECTION_END = "\n";
 
-/** For each remembered line the line that it is now. The header (index 0) is left out: it says nothing about the order. */
+/** The present line for each remembered one. The header is left out: it says nothing about the order. */
 function presentLines(
   { lines, gaps, present }: FormerSection,
   missing: readonly ServerLine[],
@@ -77,8 +77,8 @@ function presentLines(
     if (gaps.has(line)) loose.add(at);
   }
   const aligned = alignLines([...kept.map(lineIdentity), SECTION_END], [...present.map(keyOf), SECTION_END], loose);
-  const found = new Map(kept.map((line, at) => [line, aligned[at]]));
-  return lines.map((line) => (found.get(line) ? present[found.get(line) ?? 0] : undefined));
+  const positions = new Map(kept.map((line, at) => [line, aligned[at]]));
+  return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
 }
 
 /** The present line behind which former line `at` goes. */

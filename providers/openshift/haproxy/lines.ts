@@ -68,10 +68,7 @@ export function readConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
 /** Where a line stands. */
 type LinePlace = Pick<ConfigLine, "file" | "number" | "section">;
 
-/**
- * Of most lines only the first word is needed. The other words are read when they are asked for, and not kept: with 20,000
- * lines, keeping them cost more time than reading them again.
- */
+/** Words after the first are read on demand and not kept: with 20,000 lines, keeping them takes longer. */
 class ReadLine implements ConfigLine {
   readonly body: string;
   readonly eol: string;
@@ -104,15 +101,15 @@ class ReadLine implements ConfigLine {
 export const configLineAt = (line: TextLine, place: LinePlace): ConfigLine =>
   new ReadLine(line.body, line.eol, place, keywordOf(line.body), false);
 
-/** Makes a section of each header, in order: titles are counted, and `from NAME` or the nearest `defaults` above hold. */
+/** Makes a section of each header; its defaults are those of `from NAME`, or else the nearest above. */
 function sectionOpener(): (words: readonly string[]) => ConfigSection {
-  const seen = new Map<string, number>();
+  const counts = new Map<string, number>();
   const named = new Map<string, ConfigSection>();
   let last: ConfigSection | undefined;
   return ([kind = "", name = "", ...more]) => {
     const title = name === "" ? kind : `${kind} ${name}`;
-    const occurrence = seen.get(title) ?? 0;
-    seen.set(title, occurrence + 1);
+    const occurrence = counts.get(title) ?? 0;
+    counts.set(title, occurrence + 1);
     const parent = kind === "defaults" && name === "from" ? more[0] : more[more.indexOf("from") + 1 || more.length];
     const base = parent === undefined ? undefined : named.get(parent);
     const section = { kind, name, title, occurrence, defaults: base ?? (kind === "defaults" ? undefined : last) };

@@ -46,10 +46,10 @@ function askedServers({ body }: ConfigLine, words: readonly string[]): string[] 
 const wordsAfter = (words: readonly string[], option: string): string[] =>
   words.filter((_, at) => words[at - 1] === option);
 
-/** The servers that `srv_is_up(backend/name)` and its kin ask about, and the converter `str(backend/name),srv_queue`. */
+/** The servers in `srv_is_up(backend/name)` and the like, and in `str(backend/name),srv_queue`. */
 function calledServers(text: string): string[] {
   const calls = text.matchAll(/\bsrv_\w+\(\s*["']?([^),\s"']+)|\bstr\(\s*["']?([^),\s"']+)["']?\s*\),srv_queue\b/g);
-  return [...calls].map(([, asked, converted]) => asked ?? converted ?? "");
+  return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
 }
 
 /** What a server's name or number is compared with: `acl x srv_name m1 m2`, `{ srv_name -m str m1 }`. */
@@ -82,8 +82,8 @@ export function staleNumbers(servers: readonly ServerLine[], leaving: ReadonlySe
 function serverNumbers(servers: readonly ServerLine[]): Map<number, ServerLine> {
   const numbers = new Map<number, ServerLine>();
   for (const server of servers) {
-    const own = wordsAfter(optionsOf(server), "id")[0];
-    if (own !== undefined) numbers.set(Number(own), server);
+    const id = wordsAfter(optionsOf(server), "id")[0];
+    if (id !== undefined) numbers.set(Number(id), server);
   }
   const fixed = new Set(numbers.values());
   let next = 1;

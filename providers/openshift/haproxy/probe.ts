@@ -97,7 +97,7 @@ done <<END
 $files
 END
 `;
-/** `born` prints when the youngest process of the unit began, in whole seconds: it has read the files last. 0 without a process. */
+/** `born` prints when the unit's youngest process began, which read the files last; 0 without a process. */
 export const startTimeShell = `
 born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
   END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
@@ -140,18 +140,18 @@ export const balancerProbeOptions = (
   names: Object.values(allWithRole(change, "master")).filter((address) => !isIpLiteral(address)),
 });
 
-export function balancerProbe(o: BalancerProbe): string {
-  const unit = `${o.service}.service`;
+export function balancerProbe(options: BalancerProbe): string {
+  const unit = `${options.service}.service`;
   return scriptInParts(`${identityProbe}${askSocketShell}${probeShell}
 part service systemctl show -p LoadState -p ActiveState -p CanReload -p MainPID ${quote(unit)}
-${unitShell(o.service)}
-${commandLineShell(`${o.config}\n`)}
-part configured readlink -f -- ${quote(o.config)}
+${unitShell(options.service)}
+${commandLineShell(`${options.config}\n`)}
+part configured readlink -f -- ${quote(options.config)}
 value program "$program"
 value options "$options"
 part words tr '\\0' '\\n' <"/proc/\${main:-0}/cmdline"
 ${filesShell}
-part aliases aliases ${o.names.map(quote).join(" ")}
+part aliases aliases ${options.names.map(quote).join(" ")}
 checked valid as_unit timeout 40 "$program" -c "$@"
 part version "$program" -v
 part born born
@@ -159,8 +159,8 @@ best=$(sockets)
 value socket "$best"
 socket=\${best#* }
 if [ -n "$socket" ]; then checked stats ask "$socket" 'show stat'; fi
-part listening ss -ltn ${quote(`sport = :${portOfApi(o.api)}`)}
-${readinessShell("through", o.api, o.address)}
+part listening ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)}
+${readinessShell("through", options.api, options.address)}
 part through through`);
 }
 

@@ -112,12 +112,12 @@ function missingOf(
   if (present.length >= former.length) return [];
   const ofHost = new Set(present);
   const others = groupBy(
-    now.filter((each) => !ofHost.has(each)),
-    (each) => each.name,
+    now.filter((entry) => !ofHost.has(entry)),
+    (entry) => entry.name,
   );
   return former.filter((server) => {
     const taken = others.get(server.name)?.[0];
-    if (!taken) return !present.some((each) => each.name === server.name || each.address === server.address);
+    if (!taken) return !present.some((entry) => entry.name === server.name || entry.address === server.address);
     throw new Refusal(
       "no-way-back",
       `${lineLocation(taken.line)} already has a server ${taken.name} at ${taken.address}, which is not ${host.name}; ` +
@@ -136,13 +136,13 @@ function refuseGone({ path, servers: [first] }: FormerSection, host: HostIdentit
 
 /** Each backend and listen under its key of `KnownLines`. */
 function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]> {
-  const seen = new Map<string, number>();
+  const counts = new Map<string, number>();
   const sections = [...groupBy(lines, (line) => line.section).values()];
   return new Map(
     sections.map((section) => {
       const of = `${section[0]?.file.path ?? ""} ${section[0]?.section.title ?? ""}`;
-      const nth = (seen.get(of) ?? 0) + 1;
-      seen.set(of, nth);
+      const nth = (counts.get(of) ?? 0) + 1;
+      counts.set(of, nth);
       return [nth > 1 ? `${of} #${nth}` : of, section];
     }),
   );
@@ -169,7 +169,7 @@ function lineHasher(): (body: string) => string {
   };
 }
 
-/** A remembered section as lines. Their numbers in the file are not known: a refusal calls the file "what is remembered of …". */
+/** A remembered section as lines. Their real numbers are unknown, so refusals do not cite the file itself. */
 function formerSection(
   of: string,
   text: string,

@@ -16,7 +16,7 @@ export const balancerExitCodes = { refused: 87, reload: 88, unproved: 89 } as co
 
 const serverOfBackend = ({ section, server }: PoolServer): string => `${backendOf(section)}/${server}`;
 
-/** `tell ORDER…` sends orders to haproxy. It answers an order that it takes with nothing; at any other answer the script ends. */
+/** `tell COMMAND…` sends runtime commands. haproxy is silent on success; any answer ends the script. */
 const tellShell = (socket: string): string => `${askSocketShell}
 socket=${quote(socket)}
 tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(printf %s "$said" | tr -d '[:space:]')" ] && continue
@@ -24,29 +24,26 @@ tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(pr
 undo() { :; }
 `;
 
-/** Orders through the runtime socket. */
-export const tellScript = (socket: string, orders: readonly string[]): string =>
-  `${tellShell(socket)}\n${sh`tell ${orders}`}\n`;
+/** Sends commands through the runtime socket. */
+export const tellScript = (socket: string, commands: readonly string[]): string =>
+  `${tellShell(socket)}\n${sh`tell ${commands}`}\n`;
 
 export interface ServerDrain {
-  /** Empty: no orders are sent. A reload took the servers out, and only their sessions are waited for. */
+  /** Empty if a reload took the servers out, and only their sessions are waited for. */
   readonly socket: string;
   /** `address:port` of the servers. */
   readonly peers: readonly string[];
-  /**
-   * Orders that take the servers out, that bring them back if one is refused, and that follow when their sessions have ended or the time
-   * is over.
-   */
+  /** Runtime commands: `out` drains, `back` undoes that if one is refused, `then` follows the wait. */
   readonly out: readonly string[];
   readonly back: readonly string[];
   readonly then: readonly string[];
   /** How long their sessions are waited for. */
   readonly seconds: number;
-  /** … and how long after the last one that ended. */
+  /** The wait also ends so many seconds after the last session that ended. */
   readonly still: number;
 }
 
-/** `sessions` prints how many connections there are to the servers; `unknown` without their addresses, or where ss fails. */
+/** `sessions` prints the number of connections to the servers, or `unknown`. */
 const sessionsShell = (peers: readonly string[]): string =>
   peers.length === 0
     ? "sessions() { echo unknown; }"
@@ -56,22 +53,22 @@ const sessionsShell = (peers: readonly string[]): string =>
  * Prints `sessions N SECONDS` when the number changes, and every 10 s. The kernel's connections are counted: haproxy's statistics leave
  * out the old process, which keeps its sessions after a reload.
  */
-export const drainScript = (o: ServerDrain): string => `${tellShell(o.socket)}
-undo() { for again in ${o.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
-${o.out.length === 0 ? "" : sh`tell ${o.out}`}
+export const drainScript = (options: ServerDrain): string => `${tellShell(options.socket)}
+undo() { for again in ${options.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
+${options.out.length === 0 ? "" : sh`tell ${options.out}`}
 undo() { :; }
-${sessionsShell(o.peers)}
+${sessionsShell(options.peers)}
 begun=$(date +%s)
-end=$((begun + ${o.seconds})) told=0 last= least= fell=$begun
+end=$((begun + ${options.seconds})) told=0 last= least= fell=$begun
 while :; do
   left=$(sessions)
   now=$(date +%s)
   if [ "$left" != "$last" ] || [ $((now - told)) -ge 10 ]; then echo "sessions $left $((now - begun))"; last=$left told=$now; fi
   if [ "$left" = unknown ] || [ "$left" -lt "\${least:-999999}" ]; then least=\${left#unknown} fell=$now; fi
-  [ "$left" != 0 ] && [ "$now" -lt $end ] && [ $((now - fell)) -lt ${o.still} ] || break
+  [ "$left" != 0 ] && [ "$now" -lt $end ] && [ $((now - fell)) -lt ${options.still} ] || break
   sleep 1
 done
-${o.then.length === 0 ? "" : sh`tell ${o.then}`}
+${options.then.length === 0 ? "" : sh`tell ${options.then}`}
 `;
 
 /** Reloads, or restarts where haproxy cannot reload; a unit that is not running is started. */
@@ -117,33 +114,33 @@ const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $
       else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
 
 /** Looks until everything is as wanted; when the time is over, it prints what is not. */
-export const proofScript = (o: BalancerProof): string => {
-  const unit = `${o.service}.service`;
-  const wanted = o.wanted.map(({ be, server }) => `${be} ${serverOfBackend(server)}`).join(" ");
-  return `${askSocketShell}${startTimeShell}${readinessShell("through", o.api, o.address)}
+export const proofScript = (options: BalancerProof): string => {
+  const unit = `${options.service}.service`;
+  const wanted = options.wanted.map(({ be, server }) => `${be} ${serverOfBackend(server)}`).join(" ");
+  return `${askSocketShell}${startTimeShell}${readinessShell("through", options.api, options.address)}
 begun=$(date +%s)
-${o.first.script}
+${options.first.script}
 look() {
   state=$(systemctl show -p ActiveState ${quote(unit)} | cut -d= -f2)
   case $state in active|reloading) ;; *) echo "the unit is $state"; return ;; esac
-  ss -ltn ${quote(`sport = :${portOfApi(o.api)}`)} | tail -n +2 | grep -q . || { echo "nothing listens on port ${portOfApi(o.api)}"; return; }
+  ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)} | tail -n +2 | grep -q . || { echo "nothing listens on port ${portOfApi(options.api)}"; return; }
 ${
-  o.first.reloads
+  options.first.reloads
     ? `  main=$(systemctl show -p MainPID ${quote(unit)} | cut -d= -f2)
   [ "$(born)" -ge $((begun - 1)) ] || { echo "no process was started by the reload"; return; }\n`
     : ""
 }${
-    o.socket === ""
+    options.socket === ""
       ? ""
-      : `  rows=$(ask ${quote(o.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
+      : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
   rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(wanted)} ${judgeStatsShell})
   [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
   }  answer=$(through)
   case $answer in *"
 ok
-200") ;; *) printf '%s\\n' "the API through ${o.api} (/$(printf '%s' "$answer" | head -n 1)): HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
+200") ;; *) printf '%s\\n' "the API through ${options.api} (/$(printf '%s' "$answer" | head -n 1)): HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
 }
-end=$(( $(date +%s) + ${o.seconds} ))
+end=$(( $(date +%s) + ${options.seconds} ))
 while :; do
   seen=$(look)
   [ -n "$seen" ] || exit 0

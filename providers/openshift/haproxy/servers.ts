@@ -85,7 +85,7 @@ export function sectionKey(section: ConfigSection): string {
   return `${section.title}\n${section.occurrence}`;
 }
 
-/** The servers of each section, under its `key`. */
+/** The servers of each section, under its `sectionKey`. */
 export const bySection = (servers: readonly ServerLine[]): Map<string, ServerLine[]> =>
   groupBy(servers, ({ section }) => sectionKey(section));
 
@@ -114,7 +114,7 @@ export function addressPart(written: string): string {
   return bracketed?.[1] ?? bare.replace(/:[^:]*$/, "");
 }
 
-/** The port of `address:port`, of a range the first; undefined when there is none, or when it is not written as a number. */
+/** The port of `address:port`, or the first of a range; undefined unless it is written as a number. */
 export function portPart(written: string): number | undefined {
   const bare = written.replace(FAMILY, "");
   const port = bare.includes("/") || bare.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(bare)?.[1];
@@ -122,8 +122,7 @@ export function portPart(written: string): number | undefined {
 }
 
 /**
- * The server lines that stand for the host: by the address, or, where a line's address is no literal one, by the very host name as the server's name. A name that was
- * copied to a line of another machine counts for nothing.
+ * The host's server lines: by address, or by the server's name unless the line has another machine's IP address.
  * @throws Refusal when name and address contradict each other, or when the address comes from the environment.
  */
 export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity): ServerLine[] {
@@ -133,9 +132,9 @@ export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity
   const foreign = new Set(byName.filter((server) => namesAnotherMachine(server, host)));
   refuseContradictions([...foreign], byAddress, host);
   const named = byName.filter((server) => !foreign.has(server));
-  const found = new Set([...byAddress, ...named]);
-  refuseHiddenAddresses(servers, found, host);
-  return servers.filter((server) => found.has(server));
+  const matching = new Set([...byAddress, ...named]);
+  refuseHiddenAddresses(servers, matching, host);
+  return servers.filter((server) => matching.has(server));
 }
 
 function namesAnotherMachine(server: ServerLine, host: HostIdentity): boolean {
@@ -167,17 +166,17 @@ function refuseContradictions(
   }
 }
 
-/** haproxy puts its environment into addresses, quoted or not; that of a port says nothing about the machine. Pools of other services are left alone. */
+/** An address from haproxy's environment may be the host's: refused in API pools that have no line of it. */
 function refuseHiddenAddresses(
   servers: readonly ServerLine[],
-  found: ReadonlySet<ServerLine>,
+  matching: ReadonlySet<ServerLine>,
   host: HostIdentity,
 ): void {
   const unknown = servers.filter(
     ({ machine, address }) => machine.includes("$") && (portPart(address) ?? hostApiPort(host)) === hostApiPort(host),
   );
   if (unknown.length === 0) return;
-  const known = new Set([...found].map((server) => sectionKey(server.section)));
+  const known = new Set([...matching].map((server) => sectionKey(server.section)));
   const first = unknown.find((server) => !known.has(sectionKey(server.section)));
   if (!first) return;
   throw new Refusal(

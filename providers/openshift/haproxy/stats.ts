@@ -1,13 +1,13 @@
 import { Refusal } from "../../text/refusal.ts";
 
-/** A server's row of `show stat`: `status` as haproxy words it (`UP`, `DOWN`, `UP 1/3`, `MAINT`, `DRAIN`, `no check`). */
+/** A server's row of `show stat`; `status` is `UP`, `DOWN`, `UP 1/3`, `MAINT`, `DRAIN` or `no check`. */
 export interface ServerStats {
   readonly backend: string;
   readonly server: string;
   readonly status: string;
   /** Sessions now open (`scur`). */
   readonly sessions: number;
-  /** Of the last health check (`check_status`): `L4OK`, `L7STS`, …; `INI` until the first has ended; empty without checks. */
+  /** The last health check's result, as `L4OK`; `INI` until the first has ended; empty without checks. */
   readonly check: string;
 }
 

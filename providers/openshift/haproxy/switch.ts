@@ -21,13 +21,13 @@ export interface PoolServer {
 const hasSeveralProcesses = (facts: BalancerFacts): boolean =>
   facts.config.files.some(({ text }) => /^\s*nbproc\s+(?:[2-9]|\d{2,})/m.test(text));
 
-/** Servers can be taken out at run time: the stats socket answers and is admin-level, and there is one process behind it. */
+/** Servers can be taken out at run time: an admin-level stats socket answers, with one process behind it. */
 export const canSetState = (facts: BalancerFacts): boolean =>
   facts.stats !== undefined && facts.admin && !hasSeveralProcesses(facts);
 
-/** An order at run time. The 1.5-dev22 of RHEL 7.0 has no `set server … state`; its maintenance lets open sessions end too. */
-export function runtimeCommand(facts: BalancerFacts, one: PoolServer, state: "drain" | "maint" | "ready"): string {
-  const server = `${backendOf(one.section)}/${one.server}`;
+/** RHEL 7.0's haproxy 1.5-dev22 has no `set server … state`; its `disable` lets open sessions finish too. */
+export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "drain" | "maint" | "ready"): string {
+  const server = `${backendOf(entry.section)}/${entry.server}`;
   if (/^1\.(?:[0-4]\b|5-dev)/.test(facts.version))
     return `${state === "ready" ? "enable" : "disable"} server ${server}`;
   return `set server ${server} state ${state}`;
@@ -45,11 +45,11 @@ export const checkCommand = (facts: BalancerFacts, replaced: Readonly<Record<str
 /** A host as this load balancer knows it: a name counts when all that it resolves to there is the host's own. */
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
   const { addresses, ...known } = identityOf(name, change);
-  const own = new Set(addresses.flatMap((one) => [...addressesAtBalancer(facts, one)]));
-  const names = typedEntries(facts.aliases).flatMap(([alias, found]) =>
-    found.length > 0 && found.every((one) => own.has(canonicalAddress(one))) ? [alias] : [],
+  const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
+  const names = typedEntries(facts.aliases).flatMap(([alias, resolved]) =>
+    resolved.length > 0 && resolved.every((address) => ofHost.has(canonicalAddress(address))) ? [alias] : [],
   );
-  return { ...known, addresses: [...new Set([...addresses, ...own, ...names])] };
+  return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };
 }
 
 export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<string> =>
@@ -68,11 +68,11 @@ export const backendOf = (section: string): string => section.split(/\s+/)[1] ??
 export const isRowOf = (row: ServerStats, line: PoolServer): boolean =>
   row.backend === backendOf(line.section) && row.server === line.server;
 
-/** `address:port` of server lines, to find their connections by; none for a host of which only the name is known there. */
+/** `address:port` of server lines, to count their connections; none if the host has no known IP address. */
 export const peersOf = (lines: readonly { readonly port: number | undefined }[], node: HostIdentity): string[] => {
   const addresses = node.addresses.filter(isIpLiteral);
   const ports = new Set(lines.map(({ port }) => port ?? hostApiPort(node)));
-  return addresses.flatMap((one) => [...ports].map((port) => `${bracketed(one)}:${port}`));
+  return addresses.flatMap((address) => [...ports].map((port) => `${bracketed(address)}:${port}`));
 };
 
 /** Its row says that it is in service. */
@@ -81,7 +81,7 @@ export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): bool
 
 /** The host's server lines for its API: when that restarts, its other services stay in the pool. */
 export const apiLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
-  hostServerEntries(config, node).filter((one) => isApiLine(one, node));
+  hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
 
 /** A line without a port takes the client's. */
 export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity): boolean =>
@@ -89,7 +89,7 @@ export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity):
 
 /** Those of them that are in service, or that we took out: what an administrator disabled stays disabled. */
 export const switchableLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
-  apiLines(config, node).filter((one) => !one.disabled || one.marked);
+  apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
 /** haproxy has it in maintenance or draining, whatever the files say. */
 export const isMaintained = (rows: readonly ServerStats[], line: PoolServer): boolean =>
@@ -97,31 +97,31 @@ export const isMaintained = (rows: readonly ServerStats[], line: PoolServer): bo
 
 /**
  * The edits of haproxy's files that take the host's API out of service, or bring it back.
- * @param spared sections in which it stays
+ * @param except sections in which it stays
  */
 export const serviceEdits = (
   host: string,
   facts: BalancerFacts,
   node: HostIdentity,
   disabled: boolean,
-  spared: readonly string[] = [],
+  except: readonly string[] = [],
 ): FileReplacement[] => {
-  const isMeant = (one: FileEntry) => isApiLine(one, node) && !spared.includes(one.section);
+  const isMeant = (entry: FileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
   return refusedAt(host, () => editsBetween(facts, disableHostServers(facts.config, node, disabled, isMeant).config));
 };
 
-/** Sections that nobody else serves once the hosts that leave are out: while this host's API restarts, they answer nobody. */
+/** The sections that only this host serves once the leaving ones are out: its restart silences them. */
 export function servedAlone(config: HaproxyConfig, node: HostIdentity, leaving: readonly HostIdentity[]): string[] {
-  const own = switchableLines(config, node);
-  const others = [...own, ...leaving.flatMap((one) => hostServerEntries(config, one))];
-  const isOther = (one: FileEntry) =>
-    !one.disabled && !others.some(({ file, line }) => file === one.file && line === one.line);
+  const lines = switchableLines(config, node);
+  const others = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
+  const isOther = (entry: FileEntry) =>
+    !entry.disabled && !others.some(({ file, line }) => file === entry.file && line === entry.line);
   const served = new Set(
     serverEntries(config)
       .filter(isOther)
       .map(({ section }) => section),
   );
-  return [...new Set(own.map(({ section }) => section))].filter((section) => !served.has(section));
+  return [...new Set(lines.map(({ section }) => section))].filter((section) => !served.has(section));
 }
 
 /** Of these sections, those whose silence was accepted: the host is not taken out of them before it restarts. */
@@ -136,15 +136,10 @@ export const acknowledgedSections = (
     Object.keys(change.leaves).map((name) => identityAtBalancer(facts, name, change)),
   ).filter((section) => change.settings.acknowledge.includes(loneServerRisk(backendOf(section))));
 
-/**
- * How long open sessions are waited for, in seconds. Where nobody has chosen that, the wait ends when none has ended for a while: what is left are watches and the like,
- * which never end by themselves.
- */
+/** Seconds to wait for open sessions. By default the wait ends once none has ended for a while: watches never do. */
 export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: number; readonly still: number } =>
   drain === undefined ? { seconds: 60, still: 5 } : { seconds: drain, still: drain };
 
 /** `host:port` where the API answers through a haproxy: as configured, as it was found, or at the usual port. */
-export const apiThroughBalancer = (
-  { api, address: own }: HaproxySettings,
-  facts?: Pick<BalancerFacts, "api">,
-): string => api ?? facts?.api ?? `${bracketed(own)}:${usualApiPort}`;
+export const apiThroughBalancer = ({ api, address }: HaproxySettings, facts?: Pick<BalancerFacts, "api">): string =>
+  api ?? facts?.api ?? `${bracketed(address)}:${usualApiPort}`;

@@ -1,4 +1,4 @@
-/** A line of haproxy's configuration as words. Most lines have neither quotes nor a comment, and are split in a faster way. */
+/** Splits a line of haproxy's configuration into words; lines without quotes or comments take a faster way. */
 
 /** A word of a line as haproxy sees it: quotes and escapes undone, with its place in the line's bytes. */
 export interface Word {
@@ -32,7 +32,7 @@ export function keywordOf(body: string): string {
 /** Quotes, backslash and `#`. */
 const isSpecial = (code: number): boolean => code === 34 || code === 39 || code === 92 || code === 35;
 
-/** The words of one line, as haproxy's own reader splits them; a `#` outside quotes ends the line, even inside a word. */
+/** The words of a line as haproxy splits them; a `#` outside quotes ends the line, even inside a word. */
 export function haproxyWords(body: string): { words: Word[]; unbalanced: boolean } {
   return SPECIAL.test(body) ? quotedWords(body) : { words: plainWords(body), unbalanced: false };
 }

@@ -1,4 +1,4 @@
-/** When the certificates on a master expire, and for which names its API has one: a process lives on with a certificate that has ended, and does not start again. */
+/** The expiry and names of a master's certificates. A process runs on with an expired one, but cannot restart. */
 
 import { X509Certificate } from "node:crypto";
 
@@ -32,8 +32,8 @@ const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
 const mostPerFile = 20;
 
 /**
- * `certificates` prints each file's path, and the certificates in it. They are read on this machine: openssl for each of them would cost a busy host more than all other
- * questions. In a file of the host's own only the first is its own.
+ * `certificates` prints each file's path and certificates; but for a CA's bundle, only the first. They are parsed here:
+ * an openssl for each would cost a busy host more than all other questions.
  */
 export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do [ ! -f "$f" ] || set -- "$@" "$f"; done
   [ $# != 0 ] || return 0
@@ -43,16 +43,16 @@ export const certificatesShell = `certificates() { set --; for f in ${certificat
 
 /** Reads what `certificates` printed; other lines are left out. */
 export function certificateFacts(text: string): CertificateFacts[] {
-  const found = new Map<string, string[]>();
-  let own: string[] | undefined;
+  const byPath = new Map<string, string[]>();
+  let current: string[] | undefined;
   for (const line of text.split(/\r?\n/)) {
-    if (certificatePaths.includes(line)) found.set(line, (own = found.get(line) ?? []));
-    else own?.push(line);
+    if (certificatePaths.includes(line)) byPath.set(line, (current = byPath.get(line) ?? []));
+    else current?.push(line);
   }
-  return [...found].map(([path, lines]) => {
-    const seen = certificatesIn(lines.join("\n")).flatMap((pem) => readCertificate(pem) ?? []);
-    const ends = seen.flatMap((one) => expiryOf(one) ?? []);
-    const names = path === apiCertificatePath ? seen.slice(0, 1).flatMap(subjectNames) : [];
+  return [...byPath].map(([path, lines]) => {
+    const certificates = certificatesIn(lines.join("\n")).flatMap((pem) => readCertificate(pem) ?? []);
+    const ends = certificates.flatMap((certificate) => expiryOf(certificate) ?? []);
+    const names = path === apiCertificatePath ? certificates.slice(0, 1).flatMap(subjectNames) : [];
     return { path, ends: ends.length === 0 ? undefined : Math.max(...ends), ...(names.length > 0 && { names }) };
   });
 }
@@ -75,4 +75,4 @@ function expiryOf({ validTo }: X509Certificate): number | undefined {
 
 /** Subject alternative names; 3.11's clients go by them alone. What is no plain name or address is left out. */
 const subjectNames = ({ subjectAltName = "" }: X509Certificate): string[] =>
-  subjectAltName.split(", ").flatMap((one) => /^(?:DNS|IP Address):([\w*.:-]{1,253})$/.exec(one)?.[1] ?? []);
+  subjectAltName.split(", ").flatMap((entry) => /^(?:DNS|IP Address):([\w*.:-]{1,253})$/.exec(entry)?.[1] ?? []);

@@ -134,7 +134,7 @@ function urlNamesHost(
   if (isAddressOf(host, named)) return true;
   const short = shortOf(host.name);
   const alike = urls.filter(({ url }) => shortOf(hostAndPort(url)?.host ?? "") === short);
-  return named.toLowerCase() === short && alike.length === 1 && !others.some((one) => shortOf(one) === short);
+  return named.toLowerCase() === short && alike.length === 1 && !others.some((other) => shortOf(other) === short);
 }
 
 const shortOf = (name: string): string => name.toLowerCase().split(".")[0] ?? "";
@@ -212,7 +212,7 @@ function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefin
   throw new Refusal("key-not-mapping", `${path[0]} is not a mapping`).at(`line ${lineNumberAt(yaml, parent.range[0])}`);
 }
 
-/** OpenShift follows merge keys and aliases. What they bring in is written elsewhere, and a cut there would change other settings too. */
+/** Refuses merge keys and aliases: OpenShift follows them, and a cut at their source would change other settings. */
 function child(yaml: string, map: YAMLMap, key: string): Placed | undefined {
   const same = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
   if (same.length > 1) {

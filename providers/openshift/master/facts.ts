@@ -1,4 +1,4 @@
-/** Reads what `masterProbe` and `nodeProbe` print. Of what a host says only the form is checked: whether it is true, Preflight judges. */
+/** Reads the output of `masterProbe` and `nodeProbe`. Only its form is checked here; Preflight judges the rest. */
 import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import {
@@ -52,18 +52,15 @@ export interface EtcdFacts {
 
 /** One place of a certificate authority. */
 export interface AuthorityFacts {
-  /** Of its serial: `/etc/origin/master/ca.serial.txt` (OpenShift's), `/etc/etcd/ca/serial`, `/etc/origin/master/etc/etcd/ca/serial`. */
+  /** Its serial's file: OpenShift's `ca.serial.txt`, or `etcd/ca/serial` below /etc or /etc/origin/master/etc. */
   readonly path: string;
   /** Hexadecimal, unless the file is damaged; safe to show. */
   readonly serial: string;
-  /** sha256 of its ca.crt, and of the first certificate in it where the file holds more than that; empty without the file. */
+  /** sha256 of its ca.crt, and of the first certificate in it if that differs; empty without the file. */
   readonly certificate: readonly string[];
   /** Its ca.key is there. */
   readonly key: boolean;
-  /**
-   * sha256 of what a hand-over copies: OpenShift's ca.serial.txt, or etcd's `ca` and `generated_certs`. `links`, `large` or "" say why
-   * there is none.
-   */
+  /** sha256 of what a hand-over copies; `links`, `large` or "" say why there is none. */
   readonly digest: string;
 }
 
@@ -95,7 +92,7 @@ export interface MasterFacts {
   readonly authority: readonly AuthorityFacts[];
   /** Folders of other signers that are here. */
   readonly signers: readonly string[];
-  /** What is trusted as the cluster's authorities: sha256 of the file and of each certificate in it; empty without the file. */
+  /** sha256 of each trusted ca.crt, and of each certificate in it; empty without the file. */
   readonly trust: { readonly openshift: readonly string[]; readonly etcd: readonly string[] };
   /** openssl is there, to prove a certificate authority by. */
   readonly openssl: boolean;
@@ -115,7 +112,7 @@ export interface NodeFacts {
   readonly flanneld: ServiceFacts | undefined;
 }
 
-/** Facts from `masterProbe`. A part that is missing or not understood leaves its facts empty: Preflight judges them. */
+/** Facts from `masterProbe`; a missing or malformed part leaves its facts empty. */
 export function masterFacts(stdout: string): MasterFacts {
   const parts = answerParts(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
@@ -179,7 +176,7 @@ function readAuthority(line: string): AuthorityFacts[] {
     {
       path: escapeControls(path),
       serial: serial === "-" ? "" : escapeControls(serial),
-      certificate: sha256.test(file) ? [...new Set([file, first].filter((one) => sha256.test(one)))] : [],
+      certificate: sha256.test(file) ? [...new Set([file, first].filter((hash) => sha256.test(hash)))] : [],
       key: key === "key",
       digest: sha256.test(digest) || digest === "links" || digest === "large" ? digest : "",
     },
@@ -204,7 +201,7 @@ function readEtcd(parts: ReadonlyMap<string, AnswerPart>): { etcd: EtcdFacts | u
   if (list === undefined) return { etcd: undefined, seen: "nothing listens on port 2379" };
   if (list.state !== 0 || !partText(list).includes(", ")) return { etcd: undefined, seen: partInBrief(list) };
   try {
-    const own = parseHealth(partText(health));
+    const endpoints = parseHealth(partText(health));
     return {
       etcd: {
         via,
@@ -212,7 +209,11 @@ function readEtcd(parts: ReadonlyMap<string, AnswerPart>): { etcd: EtcdFacts | u
         members: parseMembers(partText(list)),
         status: status?.state === 0 ? parseEndpointStatus(jsonListIn(partText(status)))[0] : undefined,
         // alarms that cannot be listed are not the same as none
-        healthy: health?.state === 0 && own.length > 0 && own.every((one) => one.healthy) && alarms?.state === 0,
+        healthy:
+          health?.state === 0 &&
+          endpoints.length > 0 &&
+          endpoints.every((endpoint) => endpoint.healthy) &&
+          alarms?.state === 0,
         detail: partInBrief(alarms?.state === 0 ? health : alarms),
         alarms: alarms?.state === 0 ? parseAlarms(partText(alarms)) : [],
         v2: parts.get("v2")?.state === 0 && partLines(parts.get("v2")).some((line) => line.startsWith("/")),

@@ -1,4 +1,4 @@
-/** Pure: which files of a master its static pods mount. The manifests come from the host, so only plain absolute paths count. */
+/** The files that a master's static pods mount. Manifests are not trusted: only plain absolute paths count. */
 import { parseAllDocuments } from "yaml";
 import { escapeControls } from "../../text/quote.ts";
 
@@ -52,4 +52,4 @@ function hostPaths(manifest: string): string[] {
 
 /** Those of `more` that no path of `paths` holds already. */
 export const pathsBeyond = (paths: readonly string[], more: readonly string[]): string[] =>
-  more.filter((path) => !paths.some((one) => path === one || path.startsWith(`${one}/`)));
+  more.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));

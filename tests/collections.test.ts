@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitValues, filterKeys, mapValues, sumOf } from "../providers/collections.ts";
-import { groupBy } from "../providers/openshift/haproxy/lines.ts";
+import { awaitValues, filterKeys, groupBy, mapValues, sumOf } from "../providers/collections.ts";
 import { deferred } from "../providers/remote/ssh/deferred.ts";
 
 test("mapValues leaves out undefined, and no other empty value", () =>

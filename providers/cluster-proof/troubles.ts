@@ -1,8 +1,8 @@
 /** What works worse in the cluster than before the run, one sentence each. */
+import { groupBy } from "../collections.ts";
 import { isEvictable } from "../node-drain/drain-rehearsal.ts";
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/cluster/watched-leases.ts";
-import { groupBy } from "../openshift/haproxy/lines.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import type { NodeBeat, PendingPod, ProofFacts } from "./facts.ts";
 

@@ -1,10 +1,10 @@
 /** Proves a snapshot by restoring it into a scratch etcd, and comparing the number of keys with the cluster's. */
 import type { Readable } from "node:stream";
 import {
-  chooseEtcd,
-  parseEtcdBinaries,
-  etcdBinariesScript,
   type RehearsalPrograms,
+  chooseEtcd,
+  etcdBinariesScript,
+  parseEtcdBinaries,
 } from "../openshift/etcd/binaries.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { CommandResult, ScriptRunner } from "../remote/host/host.ts";
@@ -90,13 +90,8 @@ async function runRehearsal(
   const deadline = rehearsalLimits(options.bytes).whole;
   const result = await runner.run(script, { what: rehearsalTask, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
-  const more = { output: result.stderr, exit: result.code };
-  throw rehearsalError(
-    runner,
-    `exit ${result.code}`,
-    rehearsalRemedy(result.code, etcd.version, options.clusterVersion),
-    more,
-  );
+  const remedy = rehearsalRemedy(result.code, etcd.version, options.clusterVersion);
+  throw rehearsalError(runner, `exit ${result.code}`, remedy, { output: result.stderr, exit: result.code });
 }
 
 function rehearsalRemedy(code: number, version: string, cluster: string): string {
@@ -127,16 +122,11 @@ function mustEqualLive(
 ): void {
   const remedy =
     "this snapshot would not bring the cluster back; take it again, from another member if it happens again";
+  const differs = (text: string): RemoteError => rehearsalError(runner, text, remedy);
   if (restored.revision !== options.revision)
-    throw rehearsalError(
-      runner,
-      `the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`,
-      remedy,
-    );
+    throw differs(`the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`);
   if (restored.keys !== options.keys)
-    throw rehearsalError(
-      runner,
+    throw differs(
       `the restored etcd has ${restored.keys} keys at revision ${options.revision}, the live cluster had ${options.keys}`,
-      remedy,
     );
 }

@@ -70,16 +70,10 @@ const savingDeadline = 1800;
  * invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
+  const unsafe = (why: string): Refusal => new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${why}`);
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
-    throw new Refusal(
-      "snapshot-unsafe",
-      `refusing to take a snapshot: "${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`,
-    );
-  if (!/^\d+$/.test(options.liveRevision))
-    throw new Refusal(
-      "snapshot-unsafe",
-      `refusing to take a snapshot: "${options.liveRevision}" is no revision to compare it with`,
-    );
+    throw unsafe(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
+  if (!/^\d+$/.test(options.liveRevision)) throw unsafe(`"${options.liveRevision}" is no revision to compare it with`);
   const place = backupPlace("etcd-snapshot", host.name, options);
   const member = await askEndpointStatus(host, options);
   const v2 = options.v2 ? await takeV2Backup(host, options, savingDeadline) : null;
@@ -95,18 +89,9 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     const copy = await fetchBackup(host, options, "etcd-snapshot", place, taken, async (arrival) => {
       await proveSnapshot(host, place.path, arrival);
       const { clusterId, memberId, version } = member;
-      const { bytes } = arrival;
-      const { sha256 } = taken;
-      const order = {
-        on: options.rehearsal,
-        open: () => openWhenRead(arrival.open),
-        bytes,
-        sha256,
-        revision,
-        keys: liveKeys,
-      };
+      const snapshot = { open: () => openWhenRead(arrival.open), bytes: arrival.bytes, sha256: taken.sha256, revision };
       const say = (text: string) => options.say(`${host.name}: ${text}`);
-      rehearsal = await rehearse({ ...order, clusterVersion: version, say });
+      rehearsal = await rehearse({ ...snapshot, on: options.rehearsal, keys: liveKeys, clusterVersion: version, say });
       say(describeRehearsal(rehearsal));
       const from = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return { ...from, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(taken.sha256) };
@@ -232,15 +217,11 @@ function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string
       `it holds revision ${revision}, the cluster was already at ${options.liveRevision}`,
       "this member lags; take the snapshot from the one with the highest revision",
     );
-  if (BigInt(now.revision) - BigInt(revision) > lagOf(options))
+  if (BigInt(now.revision) - BigInt(revision) > BigInt(options.maximumLag ?? 10_000))
     throw wrong(
       `it holds revision ${revision}, the member is at ${now.revision} by now`,
       "see what writes so much, or allow a greater lag",
     );
-}
-
-function lagOf(options: SnapshotOptions): bigint {
-  return BigInt(options.maximumLag ?? 10_000);
 }
 
 /** How to restore without this program: as one new member, to which the others are added. */
@@ -295,11 +276,6 @@ export async function proveSnapshot(host: RemoteHost, path: string, arrival: Arr
   const flaw = await snapshotFlaw((await arrival.open()) as AsyncIterable<Buffer>);
   if (flaw === undefined) return;
   const remedy = "take it again; if it happens again, look at that host's disk";
-  throw new RemoteError({
-    host: host.name,
-    what: `verifying the copy of ${path}`,
-    outcome: "failed",
-    seen: flaw,
-    remedy,
-  });
+  const what = `verifying the copy of ${path}`;
+  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: flaw, remedy });
 }

@@ -1,7 +1,7 @@
 /** What still names the leaving hosts: a kubeconfig that leads to one is refused, anything else gives a note. */
 import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
-import { groupBy } from "../openshift/haproxy/lines.ts";
+import { groupBy } from "../collections.ts";
 import { isReachable, typedEntries } from "../openshift/host/facts.ts";
 import { findingsInWords, unsearchedPlaces } from "../retirement-report/findings-in-words.ts";
 import { isLeftToPeople, leftoverFindings } from "../retirement-report/findings.ts";

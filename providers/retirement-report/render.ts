@@ -1,5 +1,5 @@
 /** Pure: the final report of a retired host, as it is printed. */
-import { groupBy } from "../openshift/haproxy/lines.ts";
+import { groupBy } from "../collections.ts";
 import { firstOfList } from "../text/quote.ts";
 import { rotationAdvice } from "./credentials.ts";
 import type { KeptCredential, RetirementRecord } from "./record.ts";

@@ -65,25 +65,7 @@ export function clusterFacts(stdout: string): ClusterFacts {
   const addresses = subsets.map(([hosts = ""]) => hosts).join(" ");
   const ports = subsets.map(([, some = ""]) => some).join(" ");
   return {
-    nodes:
-      parts.get("nodes")?.state === 0
-        ? rows("nodes").map(
-            ([name = "", unschedulable, ready, addresses, created = "", labels = "", all, machine = ""]) => ({
-              name,
-              unschedulable: unschedulable === "true",
-              ready: ready === "True",
-              ...(addresses === undefined
-                ? {}
-                : {
-                    address: addresses.split(" ")[0] ?? "",
-                    master: masterLabel.test(labels),
-                    created: Math.floor(Date.parse(created) / 1000) || 0,
-                  }),
-              ...(all === undefined ? {} : { addresses: all.split(" ").filter(Boolean) }),
-              ...(machine === "" ? {} : { machine }),
-            }),
-          )
-        : [],
+    nodes: parts.get("nodes")?.state === 0 ? rows("nodes").map(nodeOfRow) : [],
     endpoints: {
       addresses: addresses.split(" ").filter(Boolean),
       ports: Object.fromEntries(
@@ -97,22 +79,31 @@ export function clusterFacts(stdout: string): ClusterFacts {
     pods: Object.fromEntries(
       [...parts.keys()]
         .filter((name) => name.startsWith("pods:") && parts.get(name)?.state === 0)
-        .map((name) => [
-          name.slice(5),
-          rows(name).map(([namespace = "", pod = "", owner = "", mirror = "", local = "", phase = "", ...more]) => ({
-            namespace,
-            name: pod,
-            uid: more[0] ?? "",
-            owner,
-            controller: more[1] ?? "",
-            mirror: mirror !== "",
-            localData: local !== "",
-            phase,
-          })),
-        ]),
+        .map((name) => [name.slice(5), rows(name).map(podOfRow)]),
     ),
     unknown,
   };
+}
+
+function nodeOfRow(row: readonly string[]): ClusterNode {
+  const [name = "", unschedulable, ready, addresses, created = "", labels = "", all, machine = ""] = row;
+  return {
+    name,
+    unschedulable: unschedulable === "true",
+    ready: ready === "True",
+    ...(addresses !== undefined && {
+      address: addresses.split(" ")[0] ?? "",
+      master: masterLabel.test(labels),
+      created: Math.floor(Date.parse(created) / 1000) || 0,
+    }),
+    ...(all === undefined ? {} : { addresses: all.split(" ").filter(Boolean) }),
+    ...(machine === "" ? {} : { machine }),
+  };
+}
+
+function podOfRow(row: readonly string[]): PodFacts {
+  const [namespace = "", name = "", owner = "", mirror = "", local = "", phase = "", uid = "", controller = ""] = row;
+  return { namespace, name, uid, owner, controller, mirror: mirror !== "", localData: local !== "", phase };
 }
 
 /** None where the annotations could not be asked: a lease that somebody holds would look free. */

@@ -89,9 +89,8 @@ export function parseMembers(stdout: string): ListedMember[] {
 }
 
 function v2Member(line: string): ListedMember | undefined {
-  const started = /^([0-9a-f]{1,16}): name=(\S+) peerURLs=(\S*) clientURLs=(\S*)(?: isLeader=(?:true|false))?$/i.exec(
-    line,
-  );
+  const form = /^([0-9a-f]{1,16}): name=(\S+) peerURLs=(\S*) clientURLs=(\S*)(?: isLeader=(?:true|false))?$/i;
+  const started = form.exec(line);
   const [, id, name, peers, clients] = started ?? [];
   if (id !== undefined) return member(id, name, peers, clients, true);
   const [, unstarted, at] = /^([0-9a-f]{1,16})\[unstarted\]: peerURLs=(\S*)$/i.exec(line) ?? [];

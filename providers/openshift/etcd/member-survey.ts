@@ -1,8 +1,9 @@
 /** Asks all members of etcd at the same moment for their revision and data hash, at declared addresses only. */
+import { groupBy } from "../../collections.ts";
 import { escapeControls, sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { Unknown } from "../host/facts.ts";
-import { type AnswerPart, scriptInParts, answerParts, partUtf8 } from "../host/framed-answers.ts";
+import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-answers.ts";
 import {
   type EndpointHash,
   type EndpointStatus,
@@ -148,17 +149,11 @@ const revisionsOf = (members: readonly SurveyedMember[]): bigint[] =>
 const descending = (first: bigint, second: bigint): number => (first > second ? -1 : first < second ? 1 : 0);
 
 /** Members that hold different data: a group of names for each hash; empty when all hold the same. */
-export function differingData({
-  members,
-}: MemberSurvey): { readonly hash: string; readonly names: readonly string[] }[] {
+export function differingData({ members }: MemberSurvey): { hash: string; names: readonly string[] }[] {
   for (const compaction of compactionsOf(members)) {
     const some = hashesOf(members).filter(({ hash }) => hash.compactRevision === compaction);
-    const hashes = [...new Set(some.map(({ hash }) => hash.hash))];
-    if (hashes.length > 1)
-      return hashes.map((one) => ({
-        hash: one,
-        names: some.filter(({ hash }) => hash.hash === one).map(({ name }) => name),
-      }));
+    const groups = [...groupBy(some, ({ hash }) => hash.hash)];
+    if (groups.length > 1) return groups.map(([hash, group]) => ({ hash, names: group.map(({ name }) => name) }));
   }
   return [];
 }

@@ -93,16 +93,10 @@ export function decideRemovals({ members, leaving, acknowledge, planned }: Remov
     return { name: member.name, id: member.id, before: before ?? quorumState([]), after: after ?? quorumState([]) };
   });
   const left = staying.filter((member) => !member.learner).length;
+  const noneLeft = "refusing to remove the last etcd member: the cluster's data would be gone; keep one master";
   const reasons = [
     ...ambiguousNames(going),
-    ...(left === 0
-      ? [
-          new Refusal(
-            "last-member",
-            "refusing to remove the last etcd member: the cluster's data would be gone; keep one master",
-          ),
-        ]
-      : []),
+    ...(left === 0 ? [new Refusal("last-member", noneLeft)] : []),
     ...staying.flatMap(ailments),
     ...laggards(members, staying),
     ...members.flatMap(alarms),
@@ -174,14 +168,12 @@ function laggards(members: readonly ObservedMember[], staying: readonly Observed
   return staying.flatMap((member) => {
     const lag = member.revision === "" ? 0n : newest - BigInt(member.revision);
     if (lag <= largestLag) return [];
-    return [
-      new Refusal(
-        "survivor-behind",
-        `refusing to remove a member while survivor ${memberLabel(member)} is ${lag} revisions behind the newest ` +
-          `(it has ${member.revision}, another ${newest}): wait until it has caught up, or repair it, first`,
-        { about: member.id },
-      ),
-    ];
+    return new Refusal(
+      "survivor-behind",
+      `refusing to remove a member while survivor ${memberLabel(member)} is ${lag} revisions behind the newest ` +
+        `(it has ${member.revision}, another ${newest}): wait until it has caught up, or repair it, first`,
+      { about: member.id },
+    );
   });
 }
 
@@ -255,24 +247,14 @@ function exposures(
 /** Judged on the final count: adopting members, or an odd count in between, is no risk. */
 function unacceptedRisks(count: number, acknowledge: readonly string[]): Refusal[] {
   const left = count === 1 ? "1 master is" : `${count} masters are`;
-  const risks = [
-    {
-      name: "below-three-masters" as const,
-      taken: count > 0 && count < 3,
-      why: `only ${left} left, fewer than the three of a highly available cluster`,
-    },
-    {
-      name: "even-members" as const,
-      taken: count > 0 && count % 2 === 0,
-      why: `${count} etcd members tolerate no more failures than ${count - 1}`,
-    },
+  const unlessAccepted = (name: "below-three-masters" | "even-members", why: string): Refusal[] => {
+    const text = `\`${name}\` is not acknowledged: ${why}; add it to acknowledge to accept that`;
+    return acknowledge.includes(name) ? [] : [new Refusal(name, text, { risks: [name] })];
+  };
+  const few = `only ${left} left, fewer than the three of a highly available cluster`;
+  const even = `${count} etcd members tolerate no more failures than ${count - 1}`;
+  return [
+    ...(count > 0 && count < 3 ? unlessAccepted("below-three-masters", few) : []),
+    ...(count > 0 && count % 2 === 0 ? unlessAccepted("even-members", even) : []),
   ];
-  return risks
-    .filter(({ name, taken }) => taken && !acknowledge.includes(name))
-    .map(
-      ({ name, why }) =>
-        new Refusal(name, `\`${name}\` is not acknowledged: ${why}; add it to acknowledge to accept that`, {
-          risks: [name],
-        }),
-    );
 }

@@ -1,7 +1,8 @@
 /** Where clients reach the servers: which `bind` leads to which section. */
+import { groupBy } from "../../collections.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
-import { type ConfigLine, groupBy, type ConfigSection } from "./lines.ts";
+import type { ConfigLine, ConfigSection } from "./lines.ts";
 import { addressPart, portPart, serversOfHost } from "./servers.ts";
 
 /** One address that haproxy listens on. */

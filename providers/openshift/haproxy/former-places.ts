@@ -1,6 +1,7 @@
 /** Where a lost server line goes back: among the lines of its section that are still there. */
+import { groupBy } from "../../collections.ts";
 import { alignLines } from "../../text/align-lines.ts";
-import { eolOf, type TextLine } from "../../text/lines.ts";
+import { type TextLine, eolOf } from "../../text/lines.ts";
 import { maskLine } from "../../text/mask.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HostIdentity } from "../host/identity.ts";
@@ -36,7 +37,7 @@ export function lineIdentity(line: ConfigLine): string {
  * A place for each of the missing servers: behind the nearest line above that is still there, else in front of the
  * nearest below, else behind the section's last server.
  * @param text the section's file.
- * @param keyOf of a present line: equal to `sameness` of the remembered line that it was.
+ * @param keyOf of a present line: equal to `lineIdentity` of the remembered line that it was.
  * @throws Refusal naming the line above, when the place is between `.if` and `.endif`.
  */
 export function placeLostServers(
@@ -102,9 +103,8 @@ function putBehind(text: readonly ConfigLine[], { file, number, section, eol }: 
 
 /** The file's lines with those that come back. */
 export function mergeRestoredLines(text: readonly ConfigLine[], added: readonly RestoredLine[]): ConfigLine[] {
-  const behind = new Map<ConfigLine, ConfigLine[]>();
-  for (const each of added) behind.set(each.behind, [...(behind.get(each.behind) ?? []), each.put]);
-  return text.flatMap((line) => [line, ...(behind.get(line) ?? [])]);
+  const behind = groupBy(added, (restored) => restored.behind);
+  return text.flatMap((line) => [line, ...(behind.get(line) ?? []).map(({ put }) => put)]);
 }
 
 /** Only a file's last line may lack its end: one that no longer is the last gets one. */

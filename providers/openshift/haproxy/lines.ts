@@ -1,5 +1,5 @@
-import { mapLines, type TextLine } from "../../text/lines.ts";
-import { keywordOf, haproxyWordValues, haproxyWords } from "./words.ts";
+import { type TextLine, mapLines } from "../../text/lines.ts";
+import { haproxyWordValues, haproxyWords, keywordOf } from "./words.ts";
 
 /** A file that haproxy reads; several come in the order of its command line. */
 export interface ConfigFile {
@@ -119,16 +119,4 @@ function sectionOpener(): (words: readonly string[]) => ConfigSection {
     }
     return section;
   };
-}
-
-/** The items of each group, in order: lines of a file or section, servers of a section. */
-export function groupBy<T, K>(items: readonly T[], of: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
-  for (const item of items) {
-    const key = of(item);
-    const group = groups.get(key);
-    if (group) group.push(item);
-    else groups.set(key, [item]);
-  }
-  return groups;
 }

@@ -1,11 +1,10 @@
 /** Lines that send traffic to a host without being its server lines. */
 import { maskLine } from "../../text/mask.ts";
-import { Refusal } from "../../text/refusal.ts";
 import { addressMatcher } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
-import { addressPart, type ServerLine, lineLocation } from "./servers.ts";
+import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
 
 /**
  * Nothing else leads to the host: a `server-template`, a `dispatch`, a `set-dst`, or the health check of a server that
@@ -22,10 +21,10 @@ export function refuseOtherRoutes(
   for (const line of lines) {
     const route = going.has(line) ? undefined : routeOf(line);
     if (!route || !isHost(addressPart(route.to))) continue;
-    throw new Refusal(
+    throw lineRefusal(
       "other-route",
-      `${lineLocation(line)} ${route.does(host.name)}: "${maskLine(line.body.trim())}"; change that line first`,
-      { about: lineLocation(line) },
+      line,
+      `${route.does(host.name)}: "${maskLine(line.body.trim())}"; change that line first`,
     );
   }
 }

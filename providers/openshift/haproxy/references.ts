@@ -4,7 +4,7 @@ import { Refusal } from "../../text/refusal.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import type { ConfigLine } from "./lines.ts";
 import { mentionedServers, staleNumbers, testedNumbers } from "./mentions.ts";
-import { bySection, locationSeenFrom, type ServerLine, lineLocation } from "./servers.ts";
+import { type ServerLine, bySection, lineLocation, lineRefusal, locationSeenFrom } from "./servers.ts";
 
 /**
  * No other line of the files needs the leaving servers by name or number: haproxy would not start, or a rule would
@@ -42,11 +42,11 @@ function firstMentions(lines: readonly ConfigLine[]): Map<string, ConfigLine> {
 }
 
 function refuseReference(by: ConfigLine, { section, name, line }: ServerLine, host: HostIdentity): never {
-  throw new Refusal(
+  const server = `${name} of ${section.title} (${host.name}, ${locationSeenFrom(by, line)})`;
+  throw lineRefusal(
     "server-referred-to",
-    `${lineLocation(by)} refers to ${name} of ${section.title} (${host.name}, ${locationSeenFrom(by, line)}): ` +
-      `"${maskLine(by.body.trim())}"; change that line first`,
-    { about: lineLocation(by) },
+    by,
+    `refers to ${server}: "${maskLine(by.body.trim())}"; change that line first`,
   );
 }
 

@@ -1,6 +1,7 @@
+import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HostIdentity } from "../host/identity.ts";
-import { bySection, sectionKey, optionsOf, type ServerLine, lineLocation } from "./servers.ts";
+import { type ServerLine, bySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
 
 /**
  * The lines can be edited one by one: none is conditional or continued.
@@ -8,20 +9,10 @@ import { bySection, sectionKey, optionsOf, type ServerLine, lineLocation } from 
  */
 export function refuseUneditable(servers: readonly ServerLine[], host: HostIdentity): void {
   for (const { line } of servers) {
-    if (line.conditional) {
-      throw new Refusal(
-        "line-conditional",
-        `${lineLocation(line)} names ${host.name} between .if and .endif; edit that block by hand`,
-        { about: lineLocation(line) },
-      );
-    }
-    if (line.body.trimEnd().endsWith("\\")) {
-      throw new Refusal(
-        "line-continued",
-        `${lineLocation(line)} names ${host.name} and ends with a backslash, which haproxy does not join; mend it first`,
-        { about: lineLocation(line) },
-      );
-    }
+    const refusal = (code: RefusalCode, why: string): Refusal => lineRefusal(code, line, `names ${host.name} ${why}`);
+    if (line.conditional) throw refusal("line-conditional", "between .if and .endif; edit that block by hand");
+    if (line.body.trimEnd().endsWith("\\"))
+      throw refusal("line-continued", "and ends with a backslash, which haproxy does not join; mend it first");
   }
 }
 
@@ -65,11 +56,8 @@ export function refuseAllDisabled(
 ): void {
   for (const { section, line, staying } of remainingServers(servers, leaving)) {
     if (staying.some(takesTraffic)) continue;
-    throw new Refusal(
-      "pool-disabled",
-      `${lineLocation(line)} is ${host.name}, the last enabled server of ${section.title}; enable another master there first`,
-      { about: lineLocation(line) },
-    );
+    const text = `is ${host.name}, the last enabled server of ${section.title}; enable another master there first`;
+    throw lineRefusal("pool-disabled", line, text);
   }
 }
 

@@ -1,5 +1,6 @@
 /** What a stack remembers of haproxy's files: enough to put a lost line back, nothing that is secret. */
 import { hash } from "node:crypto";
+import { groupBy } from "../../collections.ts";
 import { joinLines } from "../../text/lines.ts";
 import { maskLine } from "../../text/mask.ts";
 import { Refusal } from "../../text/refusal.ts";
@@ -8,14 +9,14 @@ import type { HaproxyConfig } from "./config.ts";
 import { type FilePlace, serverPlaceOf } from "./edit.ts";
 import {
   type FormerSection,
+  lineIdentity,
   mergeRestoredLines,
   placeLostServers,
-  lineIdentity,
   withLineEnds,
 } from "./former-places.ts";
-import { type ConfigLine, groupBy, configLineAt, type ConfigSection } from "./lines.ts";
+import { type ConfigLine, type ConfigSection, configLineAt } from "./lines.ts";
 import { refuseUneditable } from "./refusals.ts";
-import { bySection, sectionKey, type ServerLine, serverLines, serversOfHost, lineLocation } from "./servers.ts";
+import { type ServerLine, bySection, lineLocation, sectionKey, serverLines, serversOfHost } from "./servers.ts";
 
 /**
  * What is remembered of the sections in which the hosts have servers, so that lost lines can come back where they

@@ -1,7 +1,9 @@
+import { groupBy } from "../../collections.ts";
+import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { addressMatcher, isIpLiteral } from "../host/addresses.ts";
 import { type HostIdentity, hostApiPort } from "../host/identity.ts";
-import { type ConfigLine, groupBy, type ConfigSection } from "./lines.ts";
+import type { ConfigLine, ConfigSection } from "./lines.ts";
 
 /** A `server` line of a `backend` or `listen` section. */
 export interface ServerLine {
@@ -47,19 +49,9 @@ function readServerLine(line: ConfigLine, inherited: boolean): ServerLine {
   const { words } = line;
   const [, name, address] = words;
   if (line.unbalanced)
-    throw new Refusal(
-      "quote-open",
-      `${lineLocation(line)} has a quote that is never closed; close it, then try again`,
-      {
-        about: lineLocation(line),
-      },
-    );
+    throw lineRefusal("quote-open", line, "has a quote that is never closed; close it, then try again");
   if (!name || !address)
-    throw new Refusal(
-      "server-line-incomplete",
-      `${lineLocation(line)} is a server line without a name and an address; mend it first`,
-      { about: lineLocation(line) },
-    );
+    throw lineRefusal("server-line-incomplete", line, "is a server line without a name and an address; mend it first");
   return {
     line,
     section: line.section,
@@ -74,6 +66,10 @@ function readServerLine(line: ConfigLine, inherited: boolean): ServerLine {
 export function lineLocation({ file, number, section }: ConfigLine): string {
   return `${file.path} line ${number}${section.title === "" ? "" : ` (${section.title})`}`;
 }
+
+/** A refusal about a line; `text` continues the sentence behind its place. */
+export const lineRefusal = (code: RefusalCode, line: ConfigLine, text: string): Refusal =>
+  new Refusal(code, `${lineLocation(line)} ${text}`, { about: lineLocation(line) });
 
 /** `line 12` seen from a line of the same file, else with the path. */
 export function locationSeenFrom(from: ConfigLine, { file, number }: ConfigLine): string {
@@ -150,19 +146,14 @@ function refuseContradictions(
   const sections = bySection(byAddress);
   for (const { line, section, address } of foreign) {
     const other = sections.get(sectionKey(section))?.find((each) => each.name !== host.name);
+    const misnamed = `calls ${address} by the name ${host.name}`;
+    const refusal = (code: RefusalCode, why: string): Refusal =>
+      lineRefusal(code, line, `${misnamed}, ${why}; correct the one that is wrong, then try again`);
     if (!other && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
-      throw new Refusal(
-        "server-misnamed",
-        `${lineLocation(line)} calls ${address} by the name ${host.name}, whose address is ${host.addresses.join(", ")}; correct the one that is wrong, then try again`,
-        { about: lineLocation(line) },
-      );
+      throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
     if (!other) continue;
-    throw new Refusal(
-      "server-named-twice",
-      `${lineLocation(line)} calls ${address} by the name ${host.name}, but line ${other.line.number} ` +
-        `gives ${host.name}'s address ${other.address} to ${other.name}; correct the one that is wrong, then try again`,
-      { about: lineLocation(line) },
-    );
+    const why = `but line ${other.line.number} gives ${host.name}'s address ${other.address} to ${other.name}`;
+    throw refusal("server-named-twice", why);
   }
 }
 

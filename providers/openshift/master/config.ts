@@ -5,15 +5,16 @@
  */
 import {
   type CST,
+  type Node,
+  type YAMLMap,
+  type YAMLSeq,
   isAlias,
   isMap,
   isScalar,
   isSeq,
   parseAllDocuments,
-  type Node,
-  type YAMLMap,
-  type YAMLSeq,
 } from "yaml";
+import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { dropItems, effectiveAssignment } from "../../text/shell-assignments.ts";
 import { hostAndPort } from "../etcd/conf.ts";
@@ -149,10 +150,8 @@ function blockCut(yaml: string, sequence: YAMLSeq, index: number, { range }: Pla
   if (dashes.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dash))) {
     return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
   }
-  throw new Refusal(
-    "urls-beside-others",
-    `${URLS} is laid out in a way that cannot be cut safely; put each URL on its own line`,
-  ).at(`line ${lineNumberAt(yaml, dash)}`);
+  const text = `${URLS} is laid out in a way that cannot be cut safely; put each URL on its own line`;
+  throw refusalAt(yaml, dash, "urls-beside-others", text);
 }
 
 /** An item of `[a, b]` with one comma; the whole line when nothing else stands on it. */
@@ -162,10 +161,8 @@ function flowCut(yaml: string, urls: readonly ClientUrl[], index: number): [numb
   if (behind !== undefined) return wholeLine(yaml, start, end + behind.length);
   const before = urls[index - 1]?.node.range[1] ?? start;
   if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(before, start))) return [before, end];
-  throw new Refusal(
-    "urls-with-comments",
-    `${URLS} has comments between its items; put each URL on its own "- url" line`,
-  ).at(`line ${lineNumberAt(yaml, start)}`);
+  const text = `${URLS} has comments between its items; put each URL on its own "- url" line`;
+  throw refusalAt(yaml, start, "urls-with-comments", text);
 }
 
 function wholeLine(yaml: string, start: number, end: number): [number, number] {
@@ -180,9 +177,8 @@ function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
     const node = item as Placed;
     if (isScalar(node) && typeof node.value === "string" && !node.type?.startsWith("BLOCK"))
       return { url: node.value, node };
-    throw new Refusal("url-not-plain", `${URLS} holds an item that is not a plain URL (an alias, or no text)`).at(
-      `line ${lineNumberAt(yaml, node.range[0])}`,
-    );
+    const text = `${URLS} holds an item that is not a plain URL (an alias, or no text)`;
+    throw refusalAt(yaml, node.range[0], "url-not-plain", text);
   });
 }
 
@@ -190,7 +186,7 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
   const node = nodeAt(yaml, ["etcdClientInfo", "urls"]);
   if (node === undefined || (isScalar(node) && node.value === null)) return undefined;
   if (isSeq(node)) return node;
-  throw new Refusal("urls-not-listed", `${URLS} is not a list of URLs`).at(`line ${lineNumberAt(yaml, node.range[0])}`);
+  throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS} is not a list of URLs`);
 }
 
 function countNode(yaml: string): { value: number; node: Placed } | undefined {
@@ -199,9 +195,7 @@ function countNode(yaml: string): { value: number; node: Placed } | undefined {
   // 3.11 does not read it any more, so one in quotes works as well
   const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
   if (value !== undefined) return { value, node };
-  throw new Refusal("master-count-no-number", `${COUNT} is not a whole number`).at(
-    `line ${lineNumberAt(yaml, node.range[0])}`,
-  );
+  throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT} is not a whole number`);
 }
 
 /** The node below two keys, undefined when one of them is absent or null. */
@@ -209,7 +203,7 @@ function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefin
   const parent = child(yaml, mappingOf(yaml), path[0]);
   if (parent === undefined || (isScalar(parent) && parent.value === null)) return undefined;
   if (isMap(parent)) return child(yaml, parent, path[1]);
-  throw new Refusal("key-not-mapping", `${path[0]} is not a mapping`).at(`line ${lineNumberAt(yaml, parent.range[0])}`);
+  throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
 }
 
 /** Refuses merge keys and aliases: OpenShift follows them, and a cut at their source would change other settings. */
@@ -237,18 +231,16 @@ function mappingOf(yaml: string): YAMLMap {
   // 3.11 takes the last of two equal keys: those that are not edited here are none of our business
   const documents = [...parseAllDocuments(yaml, { keepSourceTokens: true, prettyErrors: false, uniqueKeys: false })];
   const error = documents.flatMap((document) => document.errors)[0];
-  if (error !== undefined)
-    throw new Refusal("yaml-invalid", `not valid YAML: ${error.message}`).at(
-      `line ${lineNumberAt(yaml, error.pos[0])}`,
-    );
+  if (error !== undefined) throw refusalAt(yaml, error.pos[0], "yaml-invalid", `not valid YAML: ${error.message}`);
   const [root] = documents.map((document) => document.contents);
   if (documents.length > 1)
-    throw new Refusal("yaml-several", "more than one YAML document").at(
-      `line ${lineNumberAt(yaml, documents[1]?.range[0] ?? 0)}`,
-    );
+    throw refusalAt(yaml, documents[1]?.range[0] ?? 0, "yaml-several", "more than one YAML document");
   if (isMap(root)) return root;
   throw new Refusal("yaml-no-mapping", "not a YAML mapping").at("line 1");
 }
+
+const refusalAt = (yaml: string, offset: number, code: RefusalCode, text: string): Refusal =>
+  new Refusal(code, text).at(`line ${lineNumberAt(yaml, offset)}`);
 
 function lineNumberAt(text: string, offset: number): number {
   return text.slice(0, offset).split("\n").length;

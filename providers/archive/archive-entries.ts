@@ -17,9 +17,7 @@ export interface ArchiveEntry {
   readonly target?: string;
 }
 
-/**
- * Leaves out hard links to themselves: tar writes one for a file that it meets twice, where one path of a backup lies within another.
- */
+/** Drops hard links to themselves, which tar writes when one path of a backup lies within another. */
 export function withoutSelfLinks<
   T extends Pick<ArchiveEntry, "type" | "path"> & { readonly target?: string | undefined },
 >(entries: readonly T[]): T[] {

@@ -45,13 +45,10 @@ export const etcdConfigContent: ArchiveContent = {
   packages: false,
 };
 
-/**
- * MiB up to which an archive is compressed whatever is in it; a larger one only where that at least halves a sample of its largest
- * files.
- */
+/** Archives up to so many MiB are always compressed; larger ones only if that halves a sample of their files. */
 const alwaysCompressed = 64;
 
-/** Counts, lists and announces; `parsePrepared` reads what it prints. Leaves its scratch folder for `streamScript`. */
+/** Counts and lists the files, for `parsePrepared`. Leaves its scratch folder for `streamScript`. */
 export function prepareScript(place: BackupPlace, content: ArchiveContent): string {
   const relative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
@@ -192,12 +189,12 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
 
 /** Lines `word rest`, by word. */
 export function linesByWord(stdout: string): ReadonlyMap<string, readonly string[]> {
-  const found = new Map<string, string[]>();
+  const byWord = new Map<string, string[]>();
   for (const line of stdout.split("\n")) {
     const [, word = "", rest = ""] = /^([a-z0-9]+) (.*)$/.exec(line) ?? [];
-    if (word !== "") found.set(word, [...(found.get(word) ?? []), escapeControls(rest)]);
+    if (word !== "") byWord.set(word, [...(byWord.get(word) ?? []), escapeControls(rest)]);
   }
-  return found;
+  return byWord;
 }
 
 function numberAfter(words: ReadonlyMap<string, readonly string[]>, word: string): number {

@@ -68,8 +68,8 @@ type Index = ReadonlyMap<string, ManifestEntry>;
 function contentHash(index: Index, path: string, depth = 0): string {
   const entry = index.get(path);
   if (entry === undefined || depth > 4) return "";
-  const own = entry.sha256 ?? "";
-  if (hex64.test(own) && (entry.type === "file" || entry.type === "link")) return own;
+  const listedHash = entry.sha256 ?? "";
+  if (hex64.test(listedHash) && (entry.type === "file" || entry.type === "link")) return listedHash;
   return entry.type === "link" ? contentHash(index, entry.target ?? "", depth + 1) : "";
 }
 
@@ -77,12 +77,12 @@ function contentHash(index: Index, path: string, depth = 0): string {
 function treeOf(index: Index, root: string): { digest: string; members: string[] } {
   const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => index.has(path));
   const inside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
-  const own = [...index.values()].filter((entry) => inside(entry.path));
-  const outside = own.flatMap(({ type, target = "" }) => (type === "link" && !inside(target) ? [target] : []));
+  const entries = [...index.values()].filter((entry) => inside(entry.path));
+  const outside = entries.flatMap(({ type, target = "" }) => (type === "link" && !inside(target) ? [target] : []));
   const members = [...folders, ...new Set(outside)];
-  if (own.some(({ type }) => !["file", "folder", "link"].includes(type))) return { digest: "links", members };
-  if (own.reduce((sum, { size }) => sum + size, 0) > largestTree) return { digest: "large", members };
-  const files = own
+  if (entries.some(({ type }) => !["file", "folder", "link"].includes(type))) return { digest: "links", members };
+  if (entries.reduce((sum, { size }) => sum + size, 0) > largestTree) return { digest: "large", members };
+  const files = entries
     .filter(({ type }) => type !== "folder")
     .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(index, path) }))
     .sort((a, b) => Buffer.compare(a.name, b.name));

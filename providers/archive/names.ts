@@ -3,7 +3,7 @@ import { Refusal } from "../text/refusal.ts";
 
 /** What names a set: one run on one day. */
 export interface BackupRun {
-  /** Absolute folder on the host, `/backup`. The host's own folder is the one inside it that has its name, as the vendor has it. */
+  /** Absolute folder on the host, `/backup`; as the vendor has it, backups go into `<directory>/<host name>`. */
   readonly directory: string;
   /** Run id, `[a-z0-9-]+`: two runs on a day never mix. */
   readonly run: string;
@@ -19,7 +19,7 @@ export interface BackupPlace {
   readonly folder: string;
   readonly file: string;
   readonly path: string;
-  /** As long as it is not complete and verified. */
+  /** The file's path until it is complete and verified. */
   readonly part: string;
   /** Folder of this run's scratch files, removed at its end. */
   readonly work: string;

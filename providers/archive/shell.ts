@@ -7,7 +7,7 @@ import { sh } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
 import type { BackupPlace } from "./names.ts";
 
-/** What a killed run left. Whoever takes a backup holds the cluster's lock, so no other run is still writing these files. */
+/** Files of a killed run. We hold the cluster's lock, so no other run is still writing them. */
 const unfinishedFiles = ["work", "part"].map(
   (ending) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${ending}`,
 );
@@ -47,9 +47,7 @@ ${atScriptEnd("clean")}`,
 /** sha256 of standard input; openssl's is several times as fast as coreutils' on machines of the last ten years. */
 const sumShell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
 
-/**
- * Which attributes this tar can keep, found out by trying: RHEL 7's 1.26 knows all three, others were built without.
- */
+/** Tries which attributes this tar can keep: RHEL 7's 1.26 knows all three, other builds do not. */
 export const tarAttributesShell = String.raw`kept=
 for option in --xattrs --acls --selinux; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done`;
 
@@ -95,14 +93,14 @@ export const verifyScript = (place: BackupPlace): string =>
  * Gives $part its final name, after `verifyScript` has shown that it is what was copied, and removes the oldest finished backups of its
  * kind beyond `keep`. Prints `sealed`, and `removed <name>` for each.
  */
-export const sealScript = (o: SealOptions): string =>
+export const sealScript = (options: SealOptions): string =>
   [
-    resumeShell(o.place),
-    sh`mv -fT -- "$part" ${o.place.path} || die "$part cannot be renamed"
+    resumeShell(options.place),
+    sh`mv -fT -- "$part" ${options.place.path} || die "$part cannot be renamed"
 landed=yes; rm -rf -- "$work"
 sync -- "$folder" 2>/dev/null || sync
 echo sealed
-cd -- "$folder" && ls -1 | grep -xE ${o.pattern} | sed 's/^\\(.*\\)\\(-[0-9]\\{8\\}-[0-9]\\{6\\}-[0-9a-f]\\{6\\}\\)\\(.*\\)$/\\2 \\1\\2\\3/' | sort -r | tail -n +${o.keep + 1} | cut -d ' ' -f 2 |
+cd -- "$folder" && ls -1 | grep -xE ${options.pattern} | sed 's/^\\(.*\\)\\(-[0-9]\\{8\\}-[0-9]\\{6\\}-[0-9a-f]\\{6\\}\\)\\(.*\\)$/\\2 \\1\\2\\3/' | sort -r | tail -n +${options.keep + 1} | cut -d ' ' -f 2 |
   while IFS= read -r old; do rm -f -- "$old" && echo "removed $old"; done`,
   ].join("\n");
 

@@ -30,7 +30,7 @@ export async function onCancelRequest(listener: () => void): Promise<void> {
   };
 }
 
-/** ssh2's `destroy` does nothing after `end`: a hanging host would keep this process alive for a quarter of an hour. */
+/** ssh2's `destroy` does nothing after `end`: a hanging host would keep this process alive for 15 minutes. */
 export function destroySshSocket(client: Client): void {
   (client as unknown as { _sock?: Duplex })._sock?.destroy();
 }

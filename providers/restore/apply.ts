@@ -57,24 +57,24 @@ const manifest = z.object({
  */
 export async function readBackup(
   archive: string,
-  o: DecryptionOptions & { sha256?: string | undefined },
+  options: DecryptionOptions & { sha256?: string | undefined },
 ): Promise<VerifiedBackup> {
   const read = manifest.safeParse(await readManifest(archive));
   const known = read.success ? read.data : undefined;
-  const wanted = o.sha256 ?? known?.sha256;
+  const wanted = options.sha256 ?? known?.sha256;
   if (wanted === undefined)
     throw new Refusal(
       "backup-altered",
       `${archive} has no manifest that can be read (${manifestPath(archive)}): give the sha256 it must have with --sha256, from a place you trust`,
     );
-  const { sha256, bytes } = await hashStream(await openArchive(archive, o));
+  const { sha256, bytes } = await hashStream(await openArchive(archive, options));
   if (sha256 !== wanted)
     throw new Refusal(
       "backup-altered",
       `${archive} is not what was backed up: its sha256 is ${sha256}, and must be ${wanted}; take another archive`,
     );
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive, o), { each: (one) => entries.push(one) });
+  await readEntries(await plainTar(archive, options), { each: (entry) => entries.push(entry) });
   const wrong = archiveObjections({ entries, paths: known?.paths ?? masterContent.paths, listed: known?.entries });
   if (wrong.length > 0)
     throw new Refusal(
@@ -134,12 +134,12 @@ const slowestBytes = 2_000_000;
  * after a kill in the middle, another run does the rest.
  * @throws RemoteError: `failed` = nothing was changed, or the message says what was; `unknown` = list again
  */
-export async function putBackFiles(host: RemoteHost, o: Restoration): Promise<void> {
-  const { backup, root = "" } = o;
-  const place = { root, folder: o.folder, run: o.run };
-  const changes = o.differences.filter(({ state }) => state !== "same");
+export async function putBackFiles(host: RemoteHost, options: Restoration): Promise<void> {
+  const { backup, root = "" } = options;
+  const place = { root, folder: options.folder, run: options.run };
+  const changes = options.differences.filter(({ state }) => state !== "same");
   if (changes.length === 0) {
-    await host.run(clearUpScript(place), { what: `clearing up ${o.folder}`, deadline: putBackSeconds });
+    await host.run(clearUpScript(place), { what: `clearing up ${options.folder}`, deadline: putBackSeconds });
     return;
   }
   const order = { ...place, changes, compressed: backup.compressed };
@@ -150,7 +150,7 @@ export async function putBackFiles(host: RemoteHost, o: Restoration): Promise<vo
   const { stdout } = await host.run(putBackScript(order, about), {
     what,
     deadline: putBackSeconds + Math.ceil(backup.bytes / slowestBytes),
-    stdin: () => Readable.from(listThenArchive(list, backup.archive, o.opening), { objectMode: false }),
+    stdin: () => Readable.from(listThenArchive(list, backup.archive, options.opening), { objectMode: false }),
   });
   const failed = (seen: string) =>
     new RemoteError({ host: host.name, what, outcome: "unknown", seen, remedy: "list it again" });

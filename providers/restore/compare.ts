@@ -25,20 +25,20 @@ export interface ChosenEntries {
 export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWish): ChosenEntries {
   const entries = withoutSelfLinks(archived);
   const wanted = wish.files.map(relative);
-  const isBelow = (path: string, one: string) => path === one || path.startsWith(`${one}/`);
-  const missing = wanted.filter((one) => !entries.some((entry) => isBelow(entry.path, one)));
+  const isBelow = (path: string, name: string) => path === name || path.startsWith(`${name}/`);
+  const missing = wanted.filter((name) => !entries.some((entry) => isBelow(entry.path, name)));
   const inside = entries.filter(
-    ({ path }) => !isAddedByBackup(path) && (wanted.length === 0 || wanted.some((one) => isBelow(path, one))),
+    ({ path }) => !isAddedByBackup(path) && (wanted.length === 0 || wanted.some((name) => isBelow(path, name))),
   );
   // the folders above, where the host has lost them
   const above = entries.filter(
-    ({ path, type }) => type === "folder" && wanted.some((one) => one.startsWith(`${path}/`)),
+    ({ path, type }) => type === "folder" && wanted.some((name) => name.startsWith(`${path}/`)),
   );
   const byPath = new Map([...above, ...inside].map((entry) => [entry.path, entry]));
   const all = [...byPath.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   const isLink = ({ type }: ArchiveEntry) => type === "symlink" || type === "link";
   const refused = [
-    ...missing.map((one) => `/${escapeControls(one)}: the archive has nothing of that name`),
+    ...missing.map((name) => `/${escapeControls(name)}: the archive has nothing of that name`),
     ...(wish.skipLinks ? [] : all.filter(isLink).map((entry) => `${linkOf(entry)}; --skip-links leaves links out`)),
     ...all.flatMap((entry) =>
       unmanageable(entry).map((why) => `${shown(entry)}: ${why}; put it back by hand, with tar`),
@@ -140,7 +140,7 @@ export function differenceLine({ entry, state, in: changes }: FileDifference): s
   return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${shown(entry)}${entry.type === "folder" ? "/" : ""}${there}`;
 }
 
-/** Folders in which a daemon reads every file but dot files: from a copy beside etcd's manifest the kubelet would start a second etcd. */
+/** Folders in which a daemon reads all but dot files: a copy beside etcd's manifest would start a second etcd. */
 const foldersReadWhole = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
 
 export interface RestoreFileNames {

@@ -1,4 +1,4 @@
-/** Pure: whether an archive may be put back at all. It came from a host, and others may have changed it since: nothing in it is trusted. */
+/** Whether an archive may be restored at all. Nothing in it is trusted: it came from a host, and may be altered. */
 import { type ArchiveEntry, withoutSelfLinks } from "../archive/archive-entries.ts";
 import { escapeControls } from "../text/quote.ts";
 
@@ -19,16 +19,16 @@ export const isAddedByBackup = (path: string): boolean => addedByBackup.includes
 export const isUnreadableName = (path: string): boolean => path.includes("\ufffd");
 
 /** Every reason for which nothing at all of the archive is put back; empty = none. Names in them are safe to show. */
-export function archiveObjections(a: ArchiveFacts): string[] {
-  const entries = withoutSelfLinks(a.entries);
+export function archiveObjections(archive: ArchiveFacts): string[] {
+  const entries = withoutSelfLinks(archive.entries);
   const kinds = new Map(entries.map((entry) => [entry.path, entry.type]));
-  const reasons = a.entries.flatMap((entry) =>
-    entryObjections(entry, a.paths, kinds).map((why) => objection(entry.path, why)),
+  const reasons = archive.entries.flatMap((entry) =>
+    entryObjections(entry, archive.paths, kinds).map((why) => objection(entry.path, why)),
   );
   return [
     ...reasons,
     ...doubleObjections(entries),
-    ...(a.listed === undefined ? [] : manifestObjections(a.entries, a.listed)),
+    ...(archive.listed === undefined ? [] : manifestObjections(archive.entries, archive.listed)),
   ];
 }
 
@@ -43,12 +43,12 @@ function entryObjections(entry: ArchiveEntry, paths: readonly string[], kinds: R
   if (type === "other") return ["neither a file, a folder nor a link: a device or a pipe"];
   if (
     !isAddedByBackup(path) &&
-    !paths.some((one) => `/${path}` === one || `/${path}`.startsWith(`${one.replace(/\/+$/, "")}/`))
+    !paths.some((folder) => `/${path}` === folder || `/${path}`.startsWith(`${folder.replace(/\/+$/, "")}/`))
   )
     return ["outside the paths of this backup"];
   const above = parts
     .map((_, n) => parts.slice(0, n).join("/"))
-    .find((one) => (kinds.get(one) ?? "folder") !== "folder");
+    .find((folder) => (kinds.get(folder) ?? "folder") !== "folder");
   return above === undefined ? [] : [`below ${escapeControls(above)}, which is no folder in this archive`];
 }
 
@@ -67,12 +67,12 @@ function doubleObjections(entries: readonly ArchiveEntry[]): string[] {
 
 function manifestObjections(entries: readonly ArchiveEntry[], listed: readonly ArchiveEntry[]): string[] {
   const wanted = countOf(listed);
-  const found = countOf(entries);
+  const counts = countOf(entries);
   const names = (more: ReadonlyMap<string, number>, less: ReadonlyMap<string, number>) =>
     [...more].filter(([words, count]) => (less.get(words) ?? 0) < count).map(([words]) => words.split("\0")[0] ?? "");
   return [
-    ...names(found, wanted).map((path) => objection(path, "not as the manifest lists it")),
-    ...names(wanted, found).map((path) => objection(path, "listed in the manifest, and not so in the archive")),
+    ...names(counts, wanted).map((path) => objection(path, "not as the manifest lists it")),
+    ...names(wanted, counts).map((path) => objection(path, "listed in the manifest, and not so in the archive")),
   ];
 }
 
@@ -83,6 +83,15 @@ function countOf(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> 
 }
 
 /** Everything that must be equal, in one text. */
-function comparableText(e: ArchiveEntry): string {
-  return [e.path, e.type, e.mode, e.uid, e.gid, e.size, e.sha256 ?? "", e.target ?? ""].join("\0");
+function comparableText(entry: ArchiveEntry): string {
+  return [
+    entry.path,
+    entry.type,
+    entry.mode,
+    entry.uid,
+    entry.gid,
+    entry.size,
+    entry.sha256 ?? "",
+    entry.target ?? "",
+  ].join("\0");
 }

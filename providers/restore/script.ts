@@ -95,10 +95,10 @@ export interface PutBackOptions extends RestorePlace {
 /** An entry: kind, path, folder above, stem, kept name, mode, uid, gid, sha256, what was seen. */
 const fieldsPerEntry = 10;
 
-export const putBackList = (o: PutBackOptions): Buffer =>
+export const putBackList = (options: PutBackOptions): Buffer =>
   nulTerminated(
-    o.changes.map(({ entry, seen }) => {
-      const { folder, stem, kept } = restoreFileNames(entry.path, o.run);
+    options.changes.map(({ entry, seen }) => {
+      const { folder, stem, kept } = restoreFileNames(entry.path, options.run);
       const was = seen.is === "file" ? seen.sha256 : seen.is;
       const mode = entry.mode.replace(/^0+(?=.)/, "");
       return [
@@ -163,11 +163,11 @@ const dropEach = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
  * One restore at a time on this host. What a killed one left is removed, also what it had prepared beside other files; old files that it
  * kept stay. Sets $folder, $work, and the phases.
  */
-const beginRestore = (o: RestorePlace): string =>
+const beginRestore = (options: RestorePlace): string =>
   [
     sh`set -uf; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
-root=${o.root}; folder=${o.folder}; run=${o.run}; work=$folder/.restore-$run.work; renaming=; ended=
+root=${options.root}; folder=${options.folder}; run=${options.run}; work=$folder/.restore-$run.work; renaming=; ended=
 export root work run renaming
 names=${nameEach}; check=${checkEach}; stage=${stageEach}; rename=${renameEach}; drop=${dropEach}
 mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
@@ -180,15 +180,15 @@ done`,
   ].join("\n");
 
 /** Clears up after a killed run, when there is nothing else to do. */
-export const clearUpScript = (o: RestorePlace): string => beginRestore(o);
+export const clearUpScript = (options: RestorePlace): string => beginRestore(options);
 
 /**
  * Standard input: the list (its length and sha256 are in the script), then the archive. Prints `restored` when all is in place; when it
  * fails, its last line on standard error says why. If it fails before the first rename, everything that it wrote is removed.
  */
-export function putBackScript(o: PutBackOptions, list: { bytes: number; sha256: string; kib: number }): string {
+export function putBackScript(options: PutBackOptions, list: { bytes: number; sha256: string; kib: number }): string {
   return [
-    beginRestore(o),
+    beginRestore(options),
     String.raw`clean() {
   [ -n "$ended" ] || [ ! -f "$work/list" ] || {
     ${forEach(fieldsPerEntry, "drop")} <"$work/list"
@@ -200,7 +200,7 @@ mkdir -- "$work" "$work/tree" || die "$work cannot be made"
 ${atScriptEnd("clean")}`,
     sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "the list did not arrive whole"
 has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "$folder has $has KiB free, twice the need of ${list.kib} KiB is wanted"`,
-    extraction(o.compressed),
+    extraction(options.compressed),
     String.raw`[ -z "$(find "$work/tree" ! -type f ! -type d | head -n 1)" ] || die "something that is no file came out of the archive"
 ${forEach(fieldsPerEntry, "check")} <"$work/arriving" || die "nothing was changed"
 mv -- "$work/arriving" "$work/list"

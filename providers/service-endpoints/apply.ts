@@ -1,4 +1,4 @@
-/** Waits for the addresses of the `kubernetes` service. */
+/** Takes an API's address out of the `kubernetes` service, and waits until only the staying masters are in it. */
 import { type StepContext, hostOfChange, lookAtCluster, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { etcdShell } from "../openshift/etcd/shell.ts";
@@ -17,10 +17,11 @@ export async function awaitEndpoints(context: StepContext, step: Step<"await-end
   });
 }
 
-// An API of 3.11 ends without a word: the `kubernetes` service names it until its lease in etcd has run out and another API has seen that, up to 25 s, and pods that
-// are sent there are refused. So its address goes as a newer API takes its own away: the lease, then the endpoint.
-
-/** Takes a master's API out of the `kubernetes` service, through others. What fails is told, and passes by itself. */
+/**
+ * An API of 3.11 that ends stays in the `kubernetes` service for up to 25 s, and pods that are sent there are refused.
+ * So its lease and endpoint are removed through other masters: right before its end and right after, since a running
+ * API puts them back within 10 s. A failure is only reported.
+ */
 export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
   const { address } = hostOfChange(context, name);
   const masters = Object.keys(withRole(context.change.stays, "master")).filter((other) => other !== name);
@@ -42,9 +43,7 @@ export async function withdrawEndpoint(context: StepContext, name: string): Prom
   }
 }
 
-// How an API's address is taken out of the `kubernetes` service. An API that runs puts its own back within 10 s: this is for right before its end, and right after.
-
-/** Its lease in etcd, through a host that has a member. `del` says how many keys have gone; an exit status need not mean anything there. */
+/** Deletes the API's lease in etcd. The count that `del` prints is the proof; its exit status may be lost. */
 export const leaseScript = (member: string, address: string): string =>
   `${etcdShell(member)}
 said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)

@@ -36,19 +36,19 @@ export async function archivedAuthorities(folder: string, host: string): Promise
   const read = await Promise.all(
     manifests.map((file) => readAuthorityArchive(join(folder, host, file.replace(/\.json$/, "")), host)),
   );
-  const all = read.filter((one) => one !== undefined).sort((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
+  const all = read.filter((candidate) => candidate !== undefined).sort((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
   const missing = new Set(all.flatMap(({ places }) => places.map(({ path }) => path)));
-  const found: ArchivedAuthority[] = [];
-  for (const one of all) {
+  const verified: ArchivedAuthority[] = [];
+  for (const candidate of all) {
     if (missing.size === 0) break;
-    if (!(await isUnaltered(one))) continue;
-    found.push(one);
-    for (const { path } of one.places) missing.delete(path);
+    if (!(await isUnaltered(candidate))) continue;
+    verified.push(candidate);
+    for (const { path } of candidate.places) missing.delete(path);
   }
-  return found;
+  return verified;
 }
 
-/** What the manifest beside an archive says; undefined when it is another host's, or lists no certificate authority. */
+/** Reads an archive's manifest; undefined if it is another host's, or lists no certificate authority. */
 async function readAuthorityArchive(archive: string, host: string): Promise<ArchivedAuthority | undefined> {
   const parsed = manifest.safeParse(await readManifest(archive));
   if (!parsed.success || parsed.data.host !== host) return undefined;
@@ -70,14 +70,14 @@ async function readAuthorityArchive(archive: string, host: string): Promise<Arch
 /** What was hashed once in this process is not hashed again as long as size, time and inode are the same. */
 const knownHashes = new Map<string, string>();
 
-/** The file still has the size and the hash that its manifest gives; where it is encrypted, those of the encrypted file. */
-export async function isUnaltered(one: ArchivedAuthority, trusting = true): Promise<boolean> {
-  const wanted = one.stored ?? one;
-  const seen = await lstat(one.archive, { bigint: true }).catch(() => undefined);
-  if (seen?.isFile() !== true || seen.size !== BigInt(wanted.bytes)) return false;
-  const key = [one.archive, seen.ino, seen.size, seen.mtimeNs, seen.ctimeNs].join(" ");
+/** The stored file, encrypted or not, still has the size and hash that its manifest gives. */
+export async function isUnaltered(candidate: ArchivedAuthority, trusting = true): Promise<boolean> {
+  const wanted = candidate.stored ?? candidate;
+  const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
+  if (stats?.isFile() !== true || stats.size !== BigInt(wanted.bytes)) return false;
+  const key = [candidate.archive, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
   const known = trusting ? knownHashes.get(key) : undefined;
-  const hash = known ?? (await hashFile(one.archive).catch(() => ""));
+  const hash = known ?? (await hashFile(candidate.archive).catch(() => ""));
   knownHashes.set(key, hash);
   return hash === wanted.sha256;
 }

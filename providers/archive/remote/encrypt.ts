@@ -13,9 +13,9 @@ import { Refusal } from "../../text/refusal.ts";
 import { toWebStream } from "./open-archive.ts";
 
 export interface Encryption {
-  /** The administrator's, `age1…`. */
+  /** The administrator's public key, `age1…`. */
   readonly recipient: string;
-  /** Of this run; never written anywhere. */
+  /** This run's secret key; it is never written anywhere. */
   readonly ownIdentity: string;
   readonly ownRecipient: string;
 }

@@ -16,20 +16,20 @@ import { sealOnHost, storedBackup } from "./verify-copy.ts";
  */
 export async function fetchBackup(
   host: RemoteHost,
-  o: BackupOptions,
+  options: BackupOptions,
   kind: BackupKind,
   place: BackupPlace,
   there: { bytes: number; sha256: string },
   prove: (arrival: ArrivedFile) => Promise<object>,
 ): Promise<StoredFile & { path: string }> {
-  const what = `copying ${place.path} to ${join(o.archive, host.name)}`;
+  const what = `copying ${place.path} to ${join(options.archive, host.name)}`;
   const delivery = {
     script: sh`cat -- ${place.part}`,
     what,
     announced: there.bytes,
-    into: join(o.archive, host.name, place.file),
-    encryption: o.encryption,
-    say: o.say,
+    into: join(options.archive, host.name, place.file),
+    encryption: options.encryption,
+    say: options.say,
   };
   const arrival = await receiveFile(host, delivery, async (arrived) => {
     const [bytes, sha256] = [arrived.bytes, await arrived.sha256()];
@@ -42,14 +42,15 @@ export async function fetchBackup(
         remedy: "try again; if it happens again, look at that host's disk",
       });
     const proved = await prove(arrived);
-    await sealOnHost(host, arrived, { place, keep: o.keep, pattern: namePattern(kind, host.name) }, o.say);
-    const encrypted = o.encryption === undefined ? {} : { encrypted: { recipient: o.encryption.recipient } };
+    await sealOnHost(host, arrived, { place, keep: options.keep, pattern: namePattern(kind, host.name) }, options.say);
+    const encrypted =
+      options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
     const takenAt = new Date().toISOString();
     return {
       format: 1,
       kind,
       host: host.name,
-      run: o.run,
+      run: options.run,
       ...storedBackup(place, arrived, sha256),
       takenAt,
       ...encrypted,

@@ -3,10 +3,10 @@ import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, rename, rm, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 
-/** Bytes up to which an archive is hashed to see whether it was altered; of a bigger one only the size is compared. */
+/** Archives up to so many bytes are hashed to detect a change; larger ones are compared by size. */
 const hashedUpTo = 256 * 1024 * 1024;
 
-/** A file here; size and hash are those of the plain bytes, `stored` those of the file itself where it is encrypted. */
+/** A backup on this machine. Size and hash are of the plain bytes; `stored` has those of an encrypted file. */
 export interface StoredFile {
   /** On this machine. */
   archive: string;
@@ -22,17 +22,17 @@ export interface StoredFile {
  */
 export async function archiveState(record: StoredFile): Promise<"there" | "gone" | "altered"> {
   const { sha256, bytes } = record.stored ?? record;
-  const seen = await lstat(record.archive).catch((error: unknown) => {
+  const stats = await lstat(record.archive).catch((error: unknown) => {
     if (error instanceof Error && "code" in error && ["ENOENT", "ENOTDIR"].includes(String(error.code)))
       return undefined;
     throw error;
   });
-  if (seen === undefined) return "gone";
-  if (!seen.isFile() || seen.size !== bytes) return "altered";
+  if (stats === undefined) return "gone";
+  if (!stats.isFile() || stats.size !== bytes) return "altered";
   return bytes > hashedUpTo || (await hashFile(record.archive)) === sha256 ? "there" : "altered";
 }
 
-/** What of the recorded files is gone or altered, one line each. */
+/** The recorded files that are gone or altered, one line each. */
 export async function lostBackups(records: readonly StoredFile[], remedy: string): Promise<string[]> {
   const states = await Promise.all(records.map(async (record) => ({ record, state: await archiveState(record) })));
   return states
@@ -40,7 +40,7 @@ export async function lostBackups(records: readonly StoredFile[], remedy: string
     .map(({ record, state }) => `${record.archive} is ${state}: \`up\` takes ${remedy}`);
 }
 
-/** sha256, hexadecimal, of a file. Read into one buffer again and again: a stream would leave as much garbage as the file is long. */
+/** A file's sha256, hexadecimal. One buffer is reused: a stream would leave as much garbage as the file is long. */
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash("sha256");
   const buffer = Buffer.allocUnsafe(1 << 20);

@@ -23,10 +23,10 @@ const isEncrypted = (path: string): boolean => path.endsWith(".age");
  * The bytes that the host packed (`.tar`, `.tar.gz`, `.db`), decrypted where the file here is encrypted.
  * @throws Refusal when it is encrypted and there is no identity, or not the right one
  */
-export async function openArchive(path: string, o: DecryptionOptions = {}): Promise<Readable> {
+export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const stored = createReadStream(path, { highWaterMark: 1 << 18 });
-  if (!(o.encrypted ?? isEncrypted(path))) return stored;
-  const identity = o.identity ?? (await identityIn(path, o.identityFile));
+  if (!(options.encrypted ?? isEncrypted(path))) return stored;
+  const identity = options.identity ?? (await identityIn(path, options.identityFile));
   const decrypter = decrypterOf(path, identity, stored);
   try {
     return Readable.fromWeb((await decrypter.decrypt(toWebStream(stored))) as ReadableStream);
@@ -40,7 +40,7 @@ export async function openArchive(path: string, o: DecryptionOptions = {}): Prom
   }
 }
 
-/** What age says of a slip of the pen in an identity quotes the whole of it: that is not passed on, not even as a cause. */
+/** age's error for a mistyped identity quotes the secret, so it is not passed on, not even as a cause. */
 function decrypterOf(path: string, identity: string, stored: Readable): Decrypter {
   const decrypter = new Decrypter();
   try {
@@ -56,8 +56,8 @@ function decrypterOf(path: string, identity: string, stored: Readable): Decrypte
 }
 
 /** The same as a plain tar stream. */
-export async function plainTar(path: string, o: DecryptionOptions = {}): Promise<Readable> {
-  const bytes = await openArchive(path, o);
+export async function plainTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
+  const bytes = await openArchive(path, options);
   return /\.gz(\.age)?$/.test(path) ? gunzipped(bytes) : bytes;
 }
 

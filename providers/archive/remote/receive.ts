@@ -1,6 +1,4 @@
-/**
- * Writes what a host's command prints to a file of this machine: streamed, encrypted if so configured, and named only when it is proved.
- */
+/** Streams a host's output into a file of this machine, encrypted if so configured, and names it once proved. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { open, readdir, rename, rm } from "node:fs/promises";
@@ -33,9 +31,9 @@ export interface FileDelivery {
 
 /** A file that arrived and has no final name yet. */
 export interface ArrivedFile {
-  /** Of the plain bytes: what the host has. */
+  /** Size of the plain bytes, as on the host. */
   readonly bytes: number;
-  /** Of the same, hexadecimal: read back from the disk, or, where the file is encrypted, counted on the way. */
+  /** Their hash, hexadecimal: read back from the disk, or computed on the way if the file is encrypted. */
   readonly sha256: () => Promise<string>;
   /** Final name on this machine. */
   readonly archive: string;
@@ -47,7 +45,7 @@ export interface ArrivedFile {
   readonly said: string;
 }
 
-/** Of the announced size; a host is not trusted, and may not fill this machine's disk. A little more for the smallest. */
+/** How much more than announced is accepted: a host must not be able to fill this machine's disk. */
 const toleratedBytes = (announced: number): number => announced * 1.2 + 65_536;
 /** Bytes that stay free on this machine whatever is announced. */
 const reservedBytes = 64 * 2 ** 20;
@@ -62,16 +60,16 @@ const stride = 32 * 2 ** 20;
  */
 export async function receiveFile(
   host: RemoteHost,
-  d: FileDelivery,
+  delivery: FileDelivery,
   seal: (arrival: ArrivedFile) => Promise<object>,
 ): Promise<ArrivedFile> {
-  const archive = `${d.into}${d.encryption === undefined ? "" : ".age"}`;
+  const archive = `${delivery.into}${delivery.encryption === undefined ? "" : ".age"}`;
   const part = `${archive}.part`;
   await makePrivateFolder(dirname(archive));
   await removeOldParts(dirname(archive));
-  await checkRoomHere(dirname(archive), d);
+  await checkRoomHere(dirname(archive), delivery);
   try {
-    const arrival = await copy(host, d, archive, part);
+    const arrival = await copy(host, delivery, archive, part);
     const manifest = await seal(arrival);
     await writeManifest(archive, manifest, () => rename(part, archive));
     await syncFolderOf(archive);
@@ -90,59 +88,59 @@ async function removeOldParts(folder: string): Promise<void> {
   await Promise.all(left.map((name) => rm(join(folder, name), { force: true })));
 }
 
-async function checkRoomHere(folder: string, d: FileDelivery): Promise<void> {
+async function checkRoomHere(folder: string, delivery: FileDelivery): Promise<void> {
   const free = await freeBytes(folder);
-  if (free < 2 * d.announced + reservedBytes)
+  if (free < 2 * delivery.announced + reservedBytes)
     throw new Refusal(
       "no-room",
-      `refusing to copy ${basename(d.into)} to ${folder}: ${megabytes(free)} free, twice its ${megabytes(d.announced)} and a reserve of ${megabytes(reservedBytes)} wanted; free some, or name another backup.archive`,
+      `refusing to copy ${basename(delivery.into)} to ${folder}: ${megabytes(free)} free, twice its ${megabytes(delivery.announced)} and a reserve of ${megabytes(reservedBytes)} wanted; free some, or name another backup.archive`,
     );
 }
 
-async function copy(host: RemoteHost, d: FileDelivery, archive: string, part: string): Promise<ArrivedFile> {
+async function copy(host: RemoteHost, delivery: FileDelivery, archive: string, part: string): Promise<ArrivedFile> {
   const fail = (seen: string, remedy: string, cause?: unknown) =>
-    new RemoteError({ host: host.name, what: d.what, outcome: "failed", seen, remedy, cause });
+    new RemoteError({ host: host.name, what: delivery.what, outcome: "failed", seen, remedy, cause });
   // At least 1 MB/s, and never less than ten minutes.
-  const o = { what: d.what, deadline: Math.max(600, Math.ceil(d.announced / 1e6)), idle: 120 };
-  const { stdout, done } = await host.stream(d.script, o);
-  const { encryption } = d;
-  // a plain copy is hashed from the disk later, while the host hashes its own; one that is encrypted on the way has to be hashed here
+  const options = { what: delivery.what, deadline: Math.max(600, Math.ceil(delivery.announced / 1e6)), idle: 120 };
+  const { stdout, done } = await host.stream(delivery.script, options);
+  const { encryption } = delivery;
+  // a plain copy is hashed from the disk later; an encrypted one has to be hashed on the way
   const plain = meter(encryption !== undefined);
   const kept = meter(true);
-  const progress = everyFewSeconds(d, host.name);
+  const progress = everyFewSeconds(delivery, host.name);
   const sweepMemory = memorySweeper();
-  let asked = 0;
+  let checkedAt = 0;
   async function* watched(): AsyncIterable<Uint8Array> {
     for await (const chunk of stdout as AsyncIterable<Buffer>) {
       plain.take(chunk);
       progress(plain.bytes());
-      if (plain.bytes() > toleratedBytes(d.announced))
-        throw fail(`more than 1.2 times the announced ${d.announced} bytes came`, "look at that host");
-      if (plain.bytes() - asked > stride) {
-        asked = plain.bytes();
+      if (plain.bytes() > toleratedBytes(delivery.announced))
+        throw fail(`more than 1.2 times the announced ${delivery.announced} bytes came`, "look at that host");
+      if (plain.bytes() - checkedAt > stride) {
+        checkedAt = plain.bytes();
         if ((await freeBytes(dirname(part))) < reservedBytes)
           throw fail(
             `this machine's disk is filling up: less than ${megabytes(reservedBytes)} are left below ${dirname(part)}`,
             "free some, or name another backup.archive",
           );
       }
-      if (d.tap !== undefined && !isTaken(d.tap, chunk)) await roomIn(d.tap);
+      if (delivery.tap !== undefined && !isTaken(delivery.tap, chunk)) await roomIn(delivery.tap);
       sweepMemory(chunk.length);
       yield chunk;
     }
-    d.tap?.end();
+    delivery.tap?.end();
   }
   const stream = encryption === undefined ? watched() : kept.through(encryptBytes(watched(), encryption));
   const writing = writeFile(part, stream).finally(() => stdout.destroy());
   // The writer's error counts first: when writing fails, the host's command fails only because nobody reads on.
   const [written, ending] = await Promise.allSettled([writing, done]);
   if (written.status === "rejected" || ending.status === "rejected" || ending.value.code !== 0)
-    d.tap?.destroy(new Error("the transfer broke"));
+    delivery.tap?.destroy(new Error("the transfer broke"));
   // but what the host says of its own failure says more than that the stream ended
   if (ending.status === "fulfilled" && ending.value.code !== 0 && isHostsEnd(written))
     throw new RemoteError({
       host: host.name,
-      what: d.what,
+      what: delivery.what,
       outcome: "failed",
       seen: `exit ${ending.value.code}`,
       exit: ending.value.code,
@@ -244,13 +242,15 @@ function meter(hashing: boolean) {
 }
 
 /** Says how far it is, every five seconds at most. */
-function everyFewSeconds(d: FileDelivery, hostName: string): (size: number) => void {
+function everyFewSeconds(delivery: FileDelivery, hostName: string): (size: number) => void {
   let last = performance.now();
   return (size) => {
     if (performance.now() - last < 5000) return;
     last = performance.now();
-    const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, d.announced)));
-    d.say(`${hostName}: ${basename(d.into)}: ${megabytes(size)} of ${megabytes(d.announced)} copied (${percent} %)`);
+    const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, delivery.announced)));
+    delivery.say(
+      `${hostName}: ${basename(delivery.into)}: ${megabytes(size)} of ${megabytes(delivery.announced)} copied (${percent} %)`,
+    );
   };
 }
 
@@ -264,13 +264,13 @@ export function megabytes(bytes: number): string {
  * garbage collection now and then, of about a millisecond, keeps that low. Node has no public call for it; where the flag does not
  * work, nothing happens.
  */
-type Collector = (o: { type: "minor" }) => void;
+type Collector = (options: { type: "minor" }) => void;
 
 function collector(): Collector {
   try {
     setFlagsFromString("--expose-gc");
-    const found: unknown = runInNewContext("globalThis.gc");
-    return typeof found === "function" ? (found as Collector) : () => undefined;
+    const collect: unknown = runInNewContext("globalThis.gc");
+    return typeof collect === "function" ? (collect as Collector) : () => undefined;
   } catch {
     return () => undefined;
   } finally {

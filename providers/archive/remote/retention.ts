@@ -47,7 +47,7 @@ const backupRunIn = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\./.exe
 
 async function isVerified(archive: string): Promise<boolean> {
   const manifest = verified.safeParse(await readManifest(archive));
-  const seen = await lstat(archive).catch(() => undefined);
+  const stats = await lstat(archive).catch(() => undefined);
   const bytes = manifest.data?.stored?.bytes ?? manifest.data?.bytes;
-  return seen?.isFile() === true && seen.size === bytes;
+  return stats?.isFile() === true && stats.size === bytes;
 }

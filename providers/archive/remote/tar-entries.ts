@@ -1,7 +1,4 @@
-/**
- * What a tar archive holds, read once from its plain bytes: names, kinds, owners, modes, and the sha256 of every file. Nothing is
- * unpacked.
- */
+/** Lists a tar archive in one pass, without unpacking: names, kinds, owners, modes, and every file's sha256. */
 import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -12,7 +9,7 @@ import type { ArchiveEntry } from "../archive-entries.ts";
 
 /** More entries than any master has; a hostile archive may not fill this machine's memory. */
 const mostEntries = 1_000_000;
-/** Bytes of a file with holes up to which its content is hashed, holes included; a larger one is listed without a hash. */
+/** Sparse files up to so many bytes, holes included, are hashed; larger ones are listed without a hash. */
 const mostSparse = 2 ** 36;
 /** Bytes of a captured file. */
 const mostCaptured = 4096;
@@ -20,7 +17,7 @@ const mostCaptured = 4096;
 export interface EntryListener {
   /** Called in the archive's order. */
   readonly each: (entry: ArchiveEntry) => void;
-  /** Names of files whose text (the first 4 KiB) `captured` is wanted of. */
+  /** Chooses the files whose first 4 KiB are passed to `captured`. */
   readonly capture?: (path: string) => boolean;
   readonly captured?: (path: string, text: string) => void;
 }

@@ -9,10 +9,10 @@ const remedy = "name a file or folder in openshift-masters:inventory.path";
  */
 export function inventoryOfAnsibleCfg(text: string, path: string): string | undefined {
   const named = cfgOptions(text, path).filter(({ key }) => key === "inventory");
-  const own = named.filter(({ section }) => section === "defaults");
+  const inDefaults = named.filter(({ section }) => section === "defaults");
   // what [DEFAULT] says holds in every section that is there
   const general = /^\s*\[defaults\]/m.test(text) ? named.filter(({ section }) => section === "DEFAULT") : [];
-  const values = (own.length > 0 ? own : general).map(({ value }) => value.join("\n").trim());
+  const values = (inDefaults.length > 0 ? inDefaults : general).map(({ value }) => value.join("\n").trim());
   if (new Set(values).size > 1)
     throw new Refusal(
       "ansible-cfg",
@@ -73,7 +73,7 @@ export function singleInventory(value: string, source: string): string {
   if (parts.length > 1)
     throw new Refusal(
       "ansible-cfg",
-      `${source} names ${parts.filter((one) => one.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} (${value}), and one is edited: ${remedy}`,
+      `${source} names ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} (${value}), and one is edited: ${remedy}`,
     );
   if (/[{}$]/.test(value))
     throw new Refusal(

@@ -1,4 +1,4 @@
-/** Pure: asks `ansible-inventory` for the inventory before and after an edit, and compares. Values are compared, but never shown. */
+/** Compares what `ansible-inventory` lists before and after an edit. Values are compared, but never shown. */
 import { quote } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
 import { type AnswerPart, scriptInParts, answerParts, partUtf8 } from "../host/framed-answers.ts";
@@ -113,9 +113,9 @@ function unexpectedDifference(
     if (there !== undefined && now?.hosts.includes(there) !== true) return `${there} would leave the group ${name}`;
     for (const what of ["hosts", "children"] as const) {
       const [old, other] = [kept(was?.[what] ?? []), kept(now?.[what] ?? [])];
-      const lost = old.find((one) => !other.includes(one));
+      const lost = old.find((item) => !other.includes(item));
       if (lost !== undefined) return `${lost} would leave the group ${name}`;
-      const added = other.find((one) => !old.includes(one));
+      const added = other.find((item) => !old.includes(item));
       if (added !== undefined) return `${added} would join the group ${name}`;
     }
   }
@@ -123,7 +123,7 @@ function unexpectedDifference(
     if (hosts.has(host)) continue;
     const now = after.variables[host] ?? {};
     const key = [...new Set([...Object.keys(was), ...Object.keys(now)])].find(
-      (one) => jsonWithSortedKeys(was[one]) !== jsonWithSortedKeys(now[one]),
+      (variable) => jsonWithSortedKeys(was[variable]) !== jsonWithSortedKeys(now[variable]),
     );
     if (key !== undefined) return `${host} would have another value of ${key}`;
   }
@@ -132,11 +132,11 @@ function unexpectedDifference(
 
 /** How many times the groups list them. */
 const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
-  [...groups.values()].reduce((sum, { hosts }) => sum + hosts.filter((one) => names.has(one)).length, 0);
+  [...groups.values()].reduce((sum, { hosts }) => sum + hosts.filter((host) => names.has(host)).length, 0);
 
 const jsonWithSortedKeys = (value: unknown): string =>
-  JSON.stringify(value ?? null, (_key, one: unknown) =>
-    typeof one === "object" && one !== null && !Array.isArray(one)
-      ? Object.fromEntries(Object.entries(one).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-      : one,
+  JSON.stringify(value ?? null, (_key, inner: unknown) =>
+    typeof inner === "object" && inner !== null && !Array.isArray(inner)
+      ? Object.fromEntries(Object.entries(inner).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+      : inner,
   );

@@ -55,9 +55,8 @@ export function editInventory(
 }
 
 /**
- * `replaceInventoryFile` for several files that are one inventory. A file that says by an address which host a name is comes last, so that an
- * interrupted edit can still be understood and completed.
- * @throws Refusal as `replaceInventoryFile` does, with the path where there are several files
+ * `editInventory` for several files. A file that ties a name to an address is written last, so that an interrupted edit
+ * can still be understood and completed. @throws Refusal with the file's path, where there are several
  */
 export function editInventories(
   before: Inventories,
@@ -72,8 +71,8 @@ export function editInventories(
     const move = findMoveToFront(after.inventory, after.resolved, first.group, first.host);
     if (move === undefined) continue;
     const declares = ({ inventory }: Inventories["files"][number], name?: string) =>
-      inventory.hosts.some((one) => one.group === move.owner && (name === undefined || one.name === name));
-    const file = after.files.find((one) => declares(one));
+      inventory.hosts.some((entry) => entry.group === move.owner && (name === undefined || entry.name === name));
+    const file = after.files.find((part) => declares(part));
     if (file === undefined || !declares(file, move.name))
       throw new Refusal(
         "first-in-other-file",
@@ -83,7 +82,7 @@ export function editInventories(
     moved.push({ ...first, path: file.path });
     after = withFileTexts(
       after,
-      after.files.map((one) => (one === file ? file.toFront(move) : one.text)),
+      after.files.map((part) => (part === file ? file.toFront(move) : part.text)),
     );
   }
   if (after.files.every(({ text }, at) => text === before.files[at]?.text)) return { edits: [], after };
@@ -112,7 +111,7 @@ export function editInventories(
       path,
       text,
       dropped: dropped[at] !== before.files[at]?.text,
-      moved: moved.filter((one) => one.path === path).map(({ group, host }) => ({ group, host })),
+      moved: moved.filter((entry) => entry.path === path).map(({ group, host }) => ({ group, host })),
     }))
     .filter(({ text }, at) => text !== before.files[at]?.text)
     .toSorted((a, b) => Number(identifies(a)) - Number(identifies(b)));

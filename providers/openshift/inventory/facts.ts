@@ -165,7 +165,7 @@ export function inventoryFacts(stdout: string, path: string, like?: InventoryTex
     if (flaw !== undefined) return { unreachable: flaw };
     files.push(inventoryFileFacts(parts, String(n), name));
   }
-  const twice = files.find((one, at) => files.findIndex(({ real }) => real === one.real) < at);
+  const twice = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
   if (twice !== undefined)
     return { unreachable: `${twice.path} is ${twice.real ?? ""} once more; take one of the two links away` };
   const others = straysIn(parts);
@@ -199,7 +199,7 @@ const inventoryFileFacts = (
   return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
 };
 
-/** A stray that cannot be looked at is told, and makes the inventory no less readable. */
+/** An unreadable stray is noted; it does not make the inventory unreadable. */
 function straysIn(parts: ReadonlyMap<string, AnswerPart>) {
   const strays: InventoryFileFacts[] = [];
   const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
@@ -299,7 +299,7 @@ const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: 
         .slice(0, mostCopiesRead)
         .map((name) => ({ of: path, path: real.slice(0, real.lastIndexOf("/") + 1) + name })),
     )
-    .map((one, at) => ({ ...one, at: `former:${at}` }));
+    .map((file, at) => ({ ...file, at: `former:${at}` }));
 
 /** The kept copies of a file that are removed when another one is kept: full paths, the oldest last. */
 export function surplusCopies({ path, real = path, kept = [] }: InventoryFileFacts, keep: number): string[] {

@@ -11,7 +11,7 @@ import { toFrontOfYaml } from "./yaml/to-front.ts";
 export interface InventoryFile {
   readonly text: string;
   readonly inventory: Inventory;
-  /** What this file means by itself; for several files, see `resolve`. @throws Refusal naming the line of an undeclared group or a cycle */
+  /** What this file alone means. @throws Refusal naming the line of an undeclared group or a cycle */
   readonly resolved: ResolvedInventory;
   /**
    * Without these names in any group; groups, their order, variables and comments stay, and so does every other byte.

@@ -56,7 +56,7 @@ function shownLines(text: string, form: InventoryForm): ShownLine[] {
       section =
         path
           .slice(-2)
-          .map((one) => one.key)
+          .map((parent) => parent.key)
           .join(".") || undefined;
       path.push({ indent, key });
       if (isSecretKey(key)) secret = indent;

@@ -26,10 +26,10 @@ export function editFolder(
   firsts: readonly FirstOfGroup[],
 ): EditedInventories {
   const files = inventoryFiles(facts);
-  const own = facts.texts.edited(leaving, firsts);
-  // copies that earlier releases kept are told, and stop nobody
+  const ofInventory = facts.texts.edited(leaving, firsts);
+  // copies that earlier releases kept only give a note
   const strays = straysNaming(facts, leaving).filter(({ path }) => !isKeptCopy(path));
-  if (strays.length === 0) return own;
+  if (strays.length === 0) return ofInventory;
   const fixed = strays.filter((file) => isBackup(file) || !readAsAnsible(file).isWhole);
   if (fixed.length > 0) throw strayRefusal(fixed, leaving);
   let edits: readonly FileEdit[];
@@ -39,9 +39,9 @@ export function editFolder(
     if (error instanceof Refusal) throw strayRefusal(strays, leaving, `; they cannot be edited: ${messageOf(error)}`);
     throw error;
   }
-  const isSame = files.every(({ path }) => editedTextOf(own.edits, path) === editedTextOf(edits, path));
+  const isSame = files.every(({ path }) => editedTextOf(ofInventory.edits, path) === editedTextOf(edits, path));
   if (!isSame) throw strayRefusal(strays, leaving, "; with them the groups have another order");
-  return { edits, after: own.after };
+  return { edits, after: ofInventory.after };
 }
 
 const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefined =>
@@ -81,7 +81,7 @@ function straysNaming(facts: InventoryFacts, hosts: readonly HostIdentity[]): In
   return strays.filter((file) => readAsAnsible(file).hosts.some(isMeant));
 }
 
-/** Each stray that lists hosts, with those that no other file has: they come with openshift-ansible's playbooks alone. */
+/** Each stray that lists hosts, with the hosts that only openshift-ansible's playbooks would see. */
 export function straysWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
   const known = new Set(facts.texts.read().resolved.hosts.keys());
   return (facts.strays ?? []).flatMap((file) => {
@@ -90,7 +90,7 @@ export function straysWithHosts(facts: InventoryFacts): { path: string; alone: s
   });
 }
 
-/** What Ansible takes of a file. Of an INI file that it does not understand it keeps the hosts in front of the bad line. */
+/** What Ansible takes from a file; from a malformed INI file, the hosts above the bad line. */
 function readAsAnsible({ path, text }: NamedText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
   const form = inventoryForm({ path, text });
   const lines = text.split("\n");
@@ -108,6 +108,6 @@ function readAsAnsible({ path, text }: NamedText): { hosts: readonly HostDeclara
 
 /** By name and bytewise, folder after folder. */
 function byAnsibleOrder(a: NamedText, b: NamedText): number {
-  const [one, other] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
-  return one && other ? Buffer.compare(one, other) : 0;
+  const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
+  return first && second ? Buffer.compare(first, second) : 0;
 }

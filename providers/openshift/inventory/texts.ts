@@ -1,4 +1,4 @@
-/** Pure: the texts of an inventory. What they say, and their last edit, are kept with them, since a large inventory takes seconds to read. */
+/** The texts of an inventory. Their parse and last edit are cached, since a large one takes seconds to read. */
 import type { HostIdentity } from "../host/identity.ts";
 import { type EditedInventories, type FirstOfGroup, editInventories } from "./edit.ts";
 import { type Inventories, type NamedText, readInventories } from "./files.ts";
@@ -15,7 +15,7 @@ export class InventoryTexts<File extends NamedText = NamedText> {
   readonly files: readonly File[];
   readonly #known: KnownOfTexts;
 
-  /** @param like what is known of these counts for the new ones too, if the texts are the same */
+  /** @param like earlier texts, whose cache is reused if they are the same */
   constructor(files: readonly File[], like?: InventoryTexts) {
     this.files = files;
     const isSame =
@@ -34,9 +34,9 @@ export class InventoryTexts<File extends NamedText = NamedText> {
    * @throws Refusal as `editInventories` does
    */
   edited(leaving: readonly HostIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {
-    const asked = JSON.stringify([leaving, firsts]);
-    if (this.#known.edit?.asked !== asked)
-      this.#known.edit = { asked, made: editInventories(this.read(), leaving, firsts) };
+    const question = JSON.stringify([leaving, firsts]);
+    if (this.#known.edit?.asked !== question)
+      this.#known.edit = { asked: question, made: editInventories(this.read(), leaving, firsts) };
     return this.#known.edit.made;
   }
 

@@ -55,13 +55,13 @@ export interface FaultPoint {
 export const faultsFrom = (text: string): Fault[] =>
   text
     .split(",")
-    .filter((one) => one !== "")
+    .filter((word) => word !== "")
     .map(faultFrom);
 
 function faultFrom(text: string): Fault {
   const [resource = "", step = "", phaseWord, kindWord, ...more] = text.split(":");
-  const phase = phases.find((one) => one === phaseWord);
-  const kind = faultKinds.find((one) => one === kindWord);
+  const phase = phases.find((word) => word === phaseWord);
+  const kind = faultKinds.find((word) => word === kindWord);
   if (phase === undefined || kind === undefined || resource === "" || step === "" || more.length > 0)
     throw new Refusal(
       "fault-injection",
@@ -84,7 +84,7 @@ export const faultAt = <F extends Fault>(faults: readonly F[], at: FaultPoint, p
       (fault.step === String(at.number) || fault.step === at.does),
   );
 
-/** A command that hangs on purpose is ended after so many seconds, even where its own deadline is longer: tests should not wait for that. */
+/** Seconds after which a command that hangs on purpose is ended, whatever its own deadline. */
 const longestHang = 3;
 
 /** A script, and the seconds in which it has to end. */
@@ -104,7 +104,7 @@ export function faultyCommand(kind: (typeof commandFaults)[number], { script, de
     case "hang":
       return { script: "exec sleep 86400", deadline: Math.min(deadline, longestHang) };
     case "disk-full":
-      // without the trap the signal would kill the writer; so its write fails as on a full disk, but with EFBIG instead of ENOSPC
+      // with the signal ignored, a write fails as on a full disk, though with EFBIG instead of ENOSPC
       return { script: `trap '' XFSZ; ulimit -f 0\n${script}`, deadline };
   }
 }

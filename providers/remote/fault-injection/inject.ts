@@ -1,7 +1,4 @@
-/**
- * Does what `OPENSHIFT_MASTERS_FAULT` asks for, once each, and only on a stack whose configuration says that it is a lab: so that tests meet an
- * interruption at a certain point and not near it.
- */
+/** Injects the faults of `OPENSHIFT_MASTERS_FAULT` at an exact point of a run: once each, and only in a lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import {
@@ -73,31 +70,35 @@ function stepOf(host: string): StepUnderWay | undefined {
   return under?.point.host === host ? under : undefined;
 }
 
-/** The options and the script, which may change something, as they are really sent: those given, unless a fault is due. */
-export function withCommandFault<O extends { deadline: number }>(host: string, script: string, o: O): [string, O] {
+/** The script and options to send: those given, unless a fault is due. */
+export function withCommandFault<O extends { deadline: number }>(
+  host: string,
+  script: string,
+  options: O,
+): [string, O] {
   const under = stepOf(host);
-  if (under === undefined) return [script, o];
+  if (under === undefined) return [script, options];
   const kind = under.full ? "disk-full" : strike(under.point, "in", commandFaults);
-  if (kind === undefined) return [script, o];
+  if (kind === undefined) return [script, options];
   under.full = kind === "disk-full";
-  const sent = faultyCommand(kind, { script, deadline: o.deadline });
-  return [sent.script, { ...o, deadline: sent.deadline }];
+  const sent = faultyCommand(kind, { script, deadline: options.deadline });
+  return [sent.script, { ...options, deadline: sent.deadline }];
 }
 
-/** To be called when a command was sent that may change something. The caller has to bring about the fault that is returned. */
+/** Called after a changing command was sent; the caller must bring about the fault that is returned. */
 export function commandSent(host: string, kinds: readonly FaultKind[] = faultsOnceSent): FaultKind | undefined {
   const under = stepOf(host);
   return under && strike(under.point, "in", kinds);
 }
 
 function strike<K extends FaultKind>(point: FaultPoint, phase: FaultPhase, kinds: readonly K[]): K | undefined {
-  const among = faults.filter((one): one is Fault & { kind: K } => kinds.some((kind) => kind === one.kind));
+  const among = faults.filter((armed): armed is Fault & { kind: K } => kinds.some((kind) => kind === armed.kind));
   const fault = faultAt(among, point, phase);
   if (fault === undefined) return undefined;
-  faults = faults.filter((one) => one !== fault);
+  faults = faults.filter((armed) => armed !== fault);
   console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
   if (fault.kind === "kill-engine") {
-    // gives pulumi time to print the line above: a test needs it, and killed at once pulumi lost it in one of thirty runs
+    // gives pulumi time to print the line above, which tests wait for
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
     killEngine();
   }

@@ -6,7 +6,7 @@ import { escapeControls, lastLines } from "../../text/quote.ts";
  */
 export type FailureOutcome = "not-done" | "failed" | "unknown";
 
-/** A step did harm to its host, and may do so to the next: no further host is begun, not even where a failed host would be left behind. */
+/** A step harmed its host and may harm the next: the run stops, even where a failed host is left behind. */
 export class Harm extends Error {
   override readonly name = "Harm";
 }
@@ -58,7 +58,7 @@ export class RemoteError extends Error {
   }
 }
 
-/** What leaves open what its host did, among all that failed at the same time. */
+/** Among errors that happened together, those whose outcome on the host is unknown. */
 export function unknownOutcomes(error: unknown): readonly RemoteError[] {
   if (error instanceof AggregateError) return error.errors.flatMap(unknownOutcomes);
   return error instanceof RemoteError && error.outcome === "unknown" ? [error] : [];
@@ -82,9 +82,7 @@ function readableSeconds(ms: number): string {
   return `${ms < 9950 ? (ms / 1000).toFixed(1) : (ms / 1000).toFixed(0)} s`;
 }
 
-/**
- * The text without the secrets given and without PEM private keys. Secrets of fewer than 3 characters stay: they are part of many words.
- */
+/** Removes the given secrets and PEM private keys. Secrets below 3 characters stay: they are part of many words. */
 export function redact(text: string, secrets: readonly string[]): string {
   const longestFirst = secrets.filter((s) => s.length >= 3).sort((a, b) => b.length - a.length);
   return longestFirst

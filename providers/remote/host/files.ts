@@ -38,9 +38,9 @@ const absentExit = 94;
 export async function readFile(
   host: RemoteHost,
   path: string,
-  o: { limit?: number } = {},
+  options: { limit?: number } = {},
 ): Promise<RemoteFile | undefined> {
-  const limit = o.limit ?? defaultOutputLimit;
+  const limit = options.limit ?? defaultOutputLimit;
   const what = `reading ${path}`;
   // Room for the resolved path and the hash in front of the content.
   const run = { what, deadline: 60, limit: limit + 16_384, ok: [0, absentExit] };
@@ -100,14 +100,14 @@ export interface Replacement {
   /** sha256 (hexadecimal) of the content that was read and is to be replaced. */
   readonly expected: string;
   readonly content: Buffer;
-  /** A shell script that judges the new file under its temporary name (same folder, owner, mode); exit ≠ 0 = leave all as it was. */
+  /** A script that checks the new file under its temporary name; unless it exits with 0, nothing is replaced. */
   readonly validate?: (temporary: string) => string;
   /**
    * Full path where the old file is kept, mode 0600; folders are made. What is already kept there under that name is not
    * lost: it is renamed to `keepAs.~1~`, `.~2~`, …
    */
   readonly keepAs: string;
-  /** Full paths of files that are removed once the new content has its place and was read back; links and folders stay. */
+  /** Full paths of files to remove once the new content was read back; links and folders stay. */
   readonly remove?: readonly string[];
   /** Seconds for the whole, validation included. */
   readonly deadline: number;
@@ -119,25 +119,28 @@ export interface Replacement {
  * @throws RemoteError: `not-done` = the file is as it was (changed since it was read, validation said no, …);
  *   `unknown` = the connection was lost or the deadline passed: read the file again
  */
-export async function replaceFile(host: ScriptRunner, o: Replacement): Promise<void> {
-  const what = `replacing ${o.path}`;
-  const resolved = await host.ask(sh`readlink -zf -- ${o.path}`, { what: `looking for ${o.path}`, deadline: 30 });
+export async function replaceFile(host: ScriptRunner, options: Replacement): Promise<void> {
+  const what = `replacing ${options.path}`;
+  const resolved = await host.ask(sh`readlink -zf -- ${options.path}`, {
+    what: `looking for ${options.path}`,
+    deadline: 30,
+  });
   const path = resolved.stdout.replace(/\0$/, "");
   const temporary = posix.join(posix.dirname(path), `.${posix.basename(path)}.${randomBytes(6).toString("hex")}`);
   const script = replaceScript({
     path,
     temporary,
-    keepAs: o.keepAs,
-    expected: o.expected,
-    arrives: sha256Of(o.content),
-    validation: o.validate?.(temporary),
-    remove: o.remove ?? [],
+    keepAs: options.keepAs,
+    expected: options.expected,
+    arrives: sha256Of(options.content),
+    validation: options.validate?.(temporary),
+    remove: options.remove ?? [],
   });
   const expectedCodes = [0, ...Object.values(replaceStops).map((a) => a.exit)];
   const { code, stderr, took } = await host.run(script, {
     what,
-    deadline: o.deadline,
-    stdin: o.content,
+    deadline: options.deadline,
+    stdin: options.content,
     ok: expectedCodes,
   });
   const failed = Object.values(replaceStops).find((a) => a.exit === code);

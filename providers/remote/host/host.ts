@@ -9,10 +9,7 @@ export interface CommandOptions {
   readonly what: string;
   /** Seconds it may take once it is sent. Then it is ended, here and on the host. */
   readonly deadline: number;
-  /**
-   * Bytes for its standard input, or what opens their source once the command runs; without them it reads /dev/null. Never shown in
-   * messages.
-   */
+  /** Its standard input, or a function that opens it; /dev/null by default. Never shown in messages. */
   readonly stdin?: string | Buffer | (() => Readable);
   /** Bytes of output, both streams together, that are still taken; default 4 MiB. More is an error. */
   readonly limit?: number;
@@ -72,27 +69,27 @@ export interface RemoteHost {
   readonly name: string;
   readonly address: string;
   /** Runs a script that changes nothing: it is not in the record. @throws as `run` does */
-  ask(script: string, o: CommandOptions): Promise<CommandResult>;
+  ask(script: string, options: CommandOptions): Promise<CommandResult>;
   /**
    * Runs a script that may change something to its end.
    * @throws RemoteError: outcome `not-done` (no connection), `failed` (exit code not in `ok`), `unknown` (deadline,
    *   signal, connection lost, too much output); Refusal for settings that cannot work (key, known_hosts)
    */
-  run(script: string, o: CommandOptions): Promise<CommandResult>;
+  run(script: string, options: CommandOptions): Promise<CommandResult>;
   /**
    * Output too big to keep. Whoever reads it must also await `done`, whatever its code: only that says it is whole.
    * @throws RemoteError as `run` does; after the start, `stdout` is destroyed and `done` rejects with it
    */
   stream(
     script: string,
-    o: StreamOptions,
+    options: StreamOptions,
   ): Promise<{ stdout: Readable; done: Promise<{ code: number; stderr: string }> }>;
   /**
    * Starts a script that holds something (a lock) for us. It prints a line once it has it, then has to read its standard input and let go
    * when that ends, which happens at `release` and when this process dies.
    * @throws RemoteError when it ends, or the deadline passes, before the first line
    */
-  hold(script: string, o: HoldOptions): Promise<HeldCommand>;
+  hold(script: string, options: HoldOptions): Promise<HeldCommand>;
 }
 
 /** Anything that runs scripts: a host, or this machine. */
@@ -102,11 +99,11 @@ export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 export async function askHost<T>(
   host: ScriptRunner,
   script: string,
-  o: Pick<CommandOptions, "what" | "deadline" | "limit">,
+  options: Pick<CommandOptions, "what" | "deadline" | "limit">,
   read: (stdout: string) => T,
 ): Promise<T | Unreachable> {
   try {
-    const { stdout } = await host.ask(script, { ...o, ok: "any" });
+    const { stdout } = await host.ask(script, { ...options, ok: "any" });
     return read(stdout);
   } catch (error) {
     return { unreachable: messageOf(error) };

@@ -2,7 +2,7 @@
 import { sh } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
 
-/** Where the script may stop before the rename, by exit code. Everything is then as it was, the temporary file gone. */
+/** Exit codes for a stop before the rename, which leaves everything as it was. */
 export const replaceStops = {
   changed: {
     exit: 81,
@@ -45,30 +45,30 @@ export interface ReplaceScriptOptions {
  * The hash of the old file is compared twice: before anything is written, and right before the rename, since validation
  * may take its time. `timeout` or a lost connection ends it by TERM or the end of input: the trap then clears up.
  */
-export function replaceScript(w: ReplaceScriptOptions): string {
-  const { path, temporary, keepAs } = w;
+export function replaceScript(options: ReplaceScriptOptions): string {
+  const { path, temporary, keepAs } = options;
   return [
     sh`set -Cu
 umask 077
 new=${temporary}`,
     atScriptEnd('rm -f -- "$new"'),
     sh`hash() { sum=$(sha256sum < "$1") && printf %s "\${sum%% *}"; }
-as_read() { [ "$(readlink -f -- ${path})" = ${path} ] && [ "$(hash ${path})" = ${w.expected} ]; }
+as_read() { [ "$(readlink -f -- ${path})" = ${path} ] && [ "$(hash ${path})" = ${options.expected} ]; }
 as_read || exit ${replaceStops.changed.exit}
 cat > ${temporary} || exit ${replaceStops.arrival.exit}`,
     likeTheOld(path, temporary),
-    sh`[ "$(hash ${temporary})" = ${w.arrives} ] || exit ${replaceStops.arrival.exit}`,
-    w.validation === undefined
+    sh`[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceStops.arrival.exit}`,
+    options.validation === undefined
       ? ""
-      : sh`/bin/sh -c ${w.validation} </dev/null >&2 || exit ${replaceStops.validation.exit}`,
+      : sh`/bin/sh -c ${options.validation} </dev/null >&2 || exit ${replaceStops.validation.exit}`,
     keepTheOld(path, keepAs),
     // Old coreutils (RHEL 7) sync everything instead, and say so.
     sh`sync -- ${temporary} ${keepAs} 2>/dev/null || sync
-[ "$(hash ${temporary})" = ${w.arrives} ] || exit ${replaceStops.arrival.exit}
+[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceStops.arrival.exit}
 as_read || exit ${replaceStops.changed.exit}
 mv -fT -- ${temporary} ${path} || exit 1
 sync -- ${path.replace(/[^/]*$/, "")} 2>/dev/null || sync || :`,
-    w.remove.length === 0 ? "" : removeScript(path, w),
+    options.remove.length === 0 ? "" : removeScript(path, options),
   ].join("\n");
 }
 

@@ -13,10 +13,10 @@ const most = 2 ** 20;
 export async function runWithProgress(
   host: RemoteHost,
   script: string,
-  o: StreamOptions,
+  options: StreamOptions,
   heard: (line: string) => void,
 ): Promise<{ code: number; lines: readonly string[]; stderr: string }> {
-  const { stdout, done } = await host.stream(script, o);
+  const { stdout, done } = await host.stream(script, options);
   const lines: string[] = [];
   let taken = 0;
   let open = "";
@@ -35,7 +35,7 @@ export async function runWithProgress(
   });
   const ended = new Promise((resolve) => stdout.once("close", resolve));
   const { code, stderr } = await done.catch((error: unknown) => {
-    throw taken > most ? tooMuch(host, o, error) : error;
+    throw taken > most ? tooMuch(host, options, error) : error;
   });
   await ended;
   return { code, lines: open === "" ? lines : [...lines, open], stderr };

@@ -20,7 +20,7 @@ export interface LockTimes {
   readonly beat: number;
   /** How long we wait for a run that holds the lock: it may have just ended, and the host may not know yet. */
   readonly ending: number;
-  /** How long we wait for what a killed run left on this machine: it may end its last step, or the host frees the lock. */
+  /** How long we wait for a killed run's provider on this machine to end its step, or to lose the lock. */
   readonly orphan: number;
 }
 const usualTimes: LockTimes = { freed: freedAfter, beat: 10, ending: 3, orphan: freedAfter + 15 };
@@ -29,7 +29,7 @@ const usualTimes: LockTimes = { freed: freedAfter, beat: 10, ending: 3, orphan: 
 interface HostLock {
   readonly host: string;
   readonly held: HeldCommand;
-  /** The host had the lock for us when it answered what was sent at this moment, or later. */
+  /** The lock was still ours at this moment. */
   proved: Moment;
 }
 
@@ -67,13 +67,13 @@ export class Lock {
     let ticks = 0;
     this.#beats = setInterval(() => {
       this.#notice();
-      if ((ticks += 1) % 10 === 0) for (const part of this.#parts) void renewProof(part);
+      if ((ticks += 1) % 10 === 0) for (const hostLock of this.#parts) void renewProof(hostLock);
     }, times.beat * 100).unref();
   }
 
-  add(part: HostLock): void {
-    this.#parts.push(part);
-    void part.held.lost.then((error) => this.#lose(error));
+  add(hostLock: HostLock): void {
+    this.#parts.push(hostLock);
+    void hostLock.held.lost.then((error) => this.#lose(error));
   }
 
   /**
@@ -83,7 +83,7 @@ export class Lock {
    */
   async prove(within = 2): Promise<void> {
     const enough = this.#suspect ? 0 : within;
-    await Promise.race([Promise.all(this.#parts.map((part) => this.#proved(part, enough))), this.#anyLost()]);
+    await Promise.race([Promise.all(this.#parts.map((hostLock) => this.#proved(hostLock, enough))), this.#anyLost()]);
     if (this.#lost !== undefined)
       throw new Error(`the lock on the masters was lost, nothing more is done: ${this.#lost.message}`);
     this.#suspect = false;
@@ -120,20 +120,20 @@ export class Lock {
   }
 
   /** Asks until an answer is new enough: one may have waited here while the machine slept. */
-  async #proved(part: HostLock, within: number): Promise<void> {
-    const asked = currentMoment();
+  async #proved(hostLock: HostLock, within: number): Promise<void> {
+    const askedAt = currentMoment();
     const isNew = () =>
-      elapsedSince(part.proved) <= Math.min(Math.max(within * 1000, elapsedSince(asked)), this.#pause);
-    const patience = Math.max(2 * this.#pause - elapsedSince(part.proved), this.#pause / 2);
+      elapsedSince(hostLock.proved) <= Math.min(Math.max(within * 1000, elapsedSince(askedAt)), this.#pause);
+    const patience = Math.max(2 * this.#pause - elapsedSince(hostLock.proved), this.#pause / 2);
     while (!isNew()) {
-      const left = patience - elapsedSince(asked);
+      const left = patience - elapsedSince(askedAt);
       if (left <= 0) {
         this.#lose(
-          new Error(`${part.host} did not answer for ${Math.round(patience / 1000)} s whether it is still held`),
+          new Error(`${hostLock.host} did not answer for ${Math.round(patience / 1000)} s whether it is still held`),
         );
         return;
       }
-      await Promise.race([renewProof(part), waitSeconds(left / 1000)]);
+      await Promise.race([renewProof(hostLock), waitSeconds(left / 1000)]);
     }
   }
 
@@ -144,10 +144,10 @@ export class Lock {
 }
 
 /** One byte; the answer proves that the lock was ours when it was sent. */
-async function renewProof(part: HostLock): Promise<void> {
+async function renewProof(hostLock: HostLock): Promise<void> {
   const at = currentMoment();
-  await part.held.ask(".");
-  if (elapsedSince(at) < elapsedSince(part.proved)) part.proved = at;
+  await hostLock.held.ask(".");
+  if (elapsedSince(at) < elapsedSince(hostLock.proved)) hostLock.proved = at;
 }
 
 async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Promise<HostLock> {
@@ -162,7 +162,7 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
     held.release();
     const line = held.line.replace(/^held ?/, "");
     const other = readLockLine(line)?.owner;
-    // without a line it changes hands at this moment
+    // without a line in the file, the lock is changing hands right now
     const patience = (await isOrphan(other)) ? times.orphan : line.trim() === "" ? 10 * times.ending : times.ending;
     if (elapsedSince(started) > patience * 1000)
       throw new Refusal("lock-held", lockHeldMessage(host.name, line, other));
@@ -170,7 +170,7 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
   }
 }
 
-/** Whether the owner is a run of this machine that has ended, or whose pulumi has. Of other machines' runs that is not known. */
+/** The owner is a run on this machine whose process or engine has ended; runs elsewhere cannot be checked. */
 async function isOrphan(owner: LockOwner | undefined): Promise<boolean> {
   const { boot, pidns, startOf } = judgingMachine();
   const origin = owner?.origin;

@@ -43,7 +43,7 @@ async function endHolders(
   verdict: OwnerVerdict,
 ): Promise<ClearingResult> {
   const holders = again.holders.filter(({ pid, start }) =>
-    first.holders.some((one) => one.pid === pid && one.start === start),
+    first.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
   if (first.line !== again.line || holders.length === 0)
     return { did: "kept", why: "another run has taken it meanwhile: look once more" };

@@ -4,7 +4,7 @@
 export interface MachineIds {
   /** Hash of its machine id, 16 hex digits. */
   readonly machine: string;
-  /** Hash of the running kernel's boot id, 16 hex digits: never the same after a start of the machine, nor on another one. */
+  /** Hash of the kernel's boot id, 16 hex digits; it differs for each machine and each boot. */
   readonly boot: string;
   /** Inode of the PID namespace: in another one the same number is another process. */
   readonly pidns: string;
@@ -12,7 +12,7 @@ export interface MachineIds {
 
 /** What can be proved of a process; lines of earlier versions have none of it. */
 export interface OwnerProcess extends MachineIds {
-  /** Clock ticks since the boot at which the process began: a number that was given out again has another. */
+  /** The process's start in clock ticks since the boot, which tells it from a later one with the same pid. */
   readonly start: string;
   /** `address:port` of the engine that the process serves, on its own machine; undefined = it serves none. */
   readonly engine?: string | undefined;
@@ -51,18 +51,18 @@ export function ownerLine(owner: LockOwner): string {
 const ownerLineForm =
   /^run (?<run>\S+) of (?<user>\S+)@(?<host>\S+), process (?<pid>\d+), since (?<since>[0-9T:.-]+Z)(?:; machine (?<machine>[0-9a-f]+) boot (?<boot>[0-9a-f]+) pidns (?<pidns>\d+) start (?<start>\d+) engine (?<engine>\S+))?(?:; holder (?<holder>\d+) start (?<begun>\d+))?\s*$/;
 
-/** Reads the line in the file, also that of earlier versions, which is shorter; undefined = this program did not write it. */
+/** Reads the lock file's line, or the shorter one of earlier versions; undefined if it is not ours. */
 export function readLockLine(line: string): { owner: LockOwner; holder: LockHolder | undefined } | undefined {
-  const found = ownerLineForm.exec(line)?.groups;
-  if (found === undefined) return undefined;
-  const of = (key: string): string => found[key] ?? "";
-  const { machine, boot, pidns, start, engine } = found;
+  const fields = ownerLineForm.exec(line)?.groups;
+  if (fields === undefined) return undefined;
+  const of = (key: string): string => fields[key] ?? "";
+  const { machine, boot, pidns, start, engine } = fields;
   const origin =
     machine === undefined || boot === undefined || pidns === undefined || start === undefined
       ? undefined
       : { machine, boot, pidns, start, engine: engine === "none" ? undefined : engine };
   const owner = { run: of("run"), user: of("user"), host: of("host"), pid: Number(of("pid")), since: of("since") };
-  const holder = found["holder"] === undefined ? undefined : { pid: Number(found["holder"]), start: of("begun") };
+  const holder = fields["holder"] === undefined ? undefined : { pid: Number(fields["holder"]), start: of("begun") };
   return { owner: { ...owner, origin }, holder };
 }
 
@@ -73,7 +73,7 @@ export interface JudgingMachine extends MachineIds {
   readonly bootedAt: number;
   /** Its own addresses. */
   readonly addresses: readonly string[];
-  /** When the process of that number began here; undefined = there is none; empty = there is one, and its start is hidden from us. */
+  /** When the process with that pid began here: undefined without one, empty if its start is hidden from us. */
   readonly startOf: (pid: number) => string | undefined;
 }
 

@@ -4,10 +4,10 @@ import type { LockHolder } from "./owner.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 
-/** Seconds after the owner's last byte in which the host frees the lock: the owner's machine is gone, asleep, or cut off. */
+/** A host frees the lock so many seconds after the owner's last byte: its machine is off, asleep, or cut off. */
 export const freedAfter = 60;
 
-/** `begun <pid>`: its start in clock ticks since the boot, the 22nd field; counted behind the name, which may hold anything. */
+/** `begun <pid>` prints its start time, field 22 of its stat; counted from behind the name, which may hold blanks. */
 const startFunction = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
 /** `opens <pid>`: has it the file open? `is_free`: could the lock be had? Asked for a moment only. */
 const lockFunctions = sh`opens() { find -L "/proc/$1/fd" -maxdepth 1 -samefile ${lockPath} 2>/dev/null | grep -q .; }
@@ -26,7 +26,7 @@ if flock -n 9; then chmod 600 ${lockPath}; printf '%s; holder %s start %s\n' ${o
   : >${lockPath}
 else echo "held $(head -c 1000 ${lockPath} | tr '\n' ' ')"; fi`}`;
 
-/** Looks at the lock: its line, who has the file open, their ancestors, and the connections of sshd. Changes nothing. See `readLockFacts`. */
+/** Prints for `readLockFacts`: the lock's line, who has the file open, their ancestors, and sshd's connections. */
 export const lookAtLockScript = `${startFunction}
 ${lockFunctions}
 if is_free; then echo 'state free'; exit 0; fi
@@ -47,7 +47,7 @@ exit 0`;
  * the next run could lock a new one.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
-  const all = (join: string, one: (holder: LockHolder) => string) => holders.map(one).join(join);
+  const all = (join: string, forHolder: (holder: LockHolder) => string) => holders.map(forHolder).join(join);
   return `${startFunction}
 ${lockFunctions}
 if is_free; then echo free; exit 0; fi

@@ -33,7 +33,7 @@ export function missingCommandPlugin(
   };
 }
 
-/** The plugin's program, looked for where the engine looks (of its `GetPluginPath`: PATH, then exactly this version among its plugins). */
+/** Finds the plugin where the engine's `GetPluginPath` does: on PATH, then this version among its plugins. */
 export function commandPlugin(environment: EngineEnvironment): string | undefined {
   const path = isTrue(environment["PULUMI_IGNORE_AMBIENT_PLUGINS"]) ? "" : (environment["PATH"] ?? "");
   return [...path.split(delimiter).filter((folder) => folder !== ""), pluginFolder(environment)]

@@ -10,16 +10,16 @@ import { messageOf } from "../../text/refusal.ts";
 export async function runConcurrently<W, T>(
   work: readonly W[],
   atOnce: number,
-  run: (one: W) => Promise<T>,
+  run: (piece: W) => Promise<T>,
 ): Promise<T[]> {
   const results: T[] = [];
   const failures: unknown[] = [];
   const left = work.entries();
   const serve = async () => {
     // one iterator for all: whoever is free takes the next
-    for (const [at, one] of left) {
+    for (const [at, piece] of left) {
       try {
-        results[at] = await run(one);
+        results[at] = await run(piece);
       } catch (error) {
         failures.push(error);
       }

@@ -1,10 +1,7 @@
-/**
- * Is the engine that started this provider still there? The provider outlives a killed `pulumi`: before every change on a host it asks,
- * and stops when nobody answers.
- */
+/** A provider outlives a killed `pulumi`, so before every change on a host it asks whether the engine is there. */
 import { connect } from "node:net";
 
-/** The engine's address is the provider's first argument, `127.0.0.1:port`; without one, as in tests, there is no engine to ask. */
+/** The engine's address is the provider's first argument, `127.0.0.1:port`; tests have none. */
 const address = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
 
 /**

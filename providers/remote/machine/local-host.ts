@@ -19,10 +19,12 @@ const grace = 10_000;
 
 export const thisMachine: ScriptRunner = {
   name: "this machine",
-  ask: (script, o) => runHere(script, o, () => undefined),
-  run: (script, o) =>
-    recordCommand({ ...o, host: "this machine", script }, () =>
-      runHere(...withCommandFault(thisMachine.name, script, o), () => commandSent(thisMachine.name, faultsWithoutLink)),
+  ask: (script, options) => runHere(script, options, () => undefined),
+  run: (script, options) =>
+    recordCommand({ ...options, host: "this machine", script }, () =>
+      runHere(...withCommandFault(thisMachine.name, script, options), () =>
+        commandSent(thisMachine.name, faultsWithoutLink),
+      ),
     ),
 };
 
@@ -30,20 +32,29 @@ export const thisMachine: ScriptRunner = {
  * @param sent called once it has begun
  * @throws RemoteError as `RemoteHost.run` does
  */
-async function runHere(script: string, o: CommandOptions, sent: () => void): Promise<CommandResult> {
+async function runHere(script: string, options: CommandOptions, sent: () => void): Promise<CommandResult> {
   const started = performance.now();
-  // Of the environment only what says where programs and room are: no ETCD_*, no proxy, no secret.
+  // Only PATH and TMPDIR are passed on: no ETCD_*, no proxy, no secret.
   const { PATH = "/usr/sbin:/usr/bin:/sbin:/bin", TMPDIR } = process.env;
   const env = { PATH, LC_ALL: "C", ...(TMPDIR === undefined ? {} : { TMPDIR }) };
   const child = spawn("/bin/sh", ["-c", script], { env, detached: true, cwd: "/" });
   sent();
-  const { code, bytes, stderr, cut } = await watch(child, o);
+  const { code, bytes, stderr, cut } = await watch(child, options);
   const took = performance.now() - started;
   const fail = (outcome: "failed" | "unknown", seen: string, cause?: unknown) =>
-    new RemoteError({ host: thisMachine.name, what: o.what, outcome, seen, exit: code, output: stderr, took, cause });
+    new RemoteError({
+      host: thisMachine.name,
+      what: options.what,
+      outcome,
+      seen,
+      exit: code,
+      output: stderr,
+      took,
+      cause,
+    });
   if (cut !== undefined) throw fail("unknown", `${cut.message}, so it was ended`, cut);
   if (code === null) throw fail("unknown", "it was killed");
-  if (!isAcceptedExit(code, o.ok)) throw fail("failed", `exit ${code}`);
+  if (!isAcceptedExit(code, options.ok)) throw fail("failed", `exit ${code}`);
   return { code, bytes, stdout: bytes.toString("utf8"), stderr, took };
 }
 
@@ -56,7 +67,7 @@ interface EndedScript {
   cut: Error | undefined;
 }
 
-function watch(child: ChildProcessWithoutNullStreams, o: CommandOptions): Promise<EndedScript> {
+function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<EndedScript> {
   const output: { stdout: Buffer[]; stderr: Buffer[] } = { stdout: [], stderr: [] };
   let [size, cut]: [number, Error | undefined] = [0, undefined];
   let killer: NodeJS.Timeout | undefined;
@@ -66,14 +77,14 @@ function watch(child: ChildProcessWithoutNullStreams, o: CommandOptions): Promis
     signal(child, "SIGTERM");
     killer = setTimeout(() => signal(child, "SIGKILL"), grace);
   };
-  const timer = setTimeout(() => end(new Error(`not finished within ${o.deadline} s`)), o.deadline * 1000);
+  const timer = setTimeout(() => end(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
   for (const name of ["stdout", "stderr"] as const)
     child[name].on("data", (chunk: Buffer) => {
       size += chunk.length;
-      if (size > (o.limit ?? defaultOutputLimit)) end(new Error("too much output"));
+      if (size > (options.limit ?? defaultOutputLimit)) end(new Error("too much output"));
       else output[name].push(chunk);
     });
-  feed(child, o.stdin, end);
+  feed(child, options.stdin, end);
   return new Promise((resolve, reject) => {
     child.once("error", reject);
     child.once("close", (code) => {

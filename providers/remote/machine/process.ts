@@ -28,10 +28,7 @@ function machineIds(): MachineIds | undefined {
   return boot === undefined || pidns === undefined ? undefined : { machine, boot, pidns };
 }
 
-/**
- * Clock ticks since the boot at which a process began; undefined = there is none of that number; empty = there is one that is hidden
- * from us.
- */
+/** A process's start in clock ticks since the boot: undefined without one, empty if it is hidden from us. */
 function startOf(pid: number): string | undefined {
   const [state, ...fields] = (orUndefined(() => readFileSync(`/proc/${pid}/stat`, "utf8")) ?? "")
     .replace(/^[^]*\) /, "")

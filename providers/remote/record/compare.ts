@@ -1,9 +1,9 @@
-/** Whether lines are as they were written: by the seal that each has of the one before it in its run, and by what the hosts' journals have. Pure. */
+/** Detects an altered record: each line seals the one before it, and the hosts' journals hold copies. */
 import { escapeControls } from "../../text/quote.ts";
 import { type RecordEntry, beginningAndEnd, journalLineOf, sealOf } from "./entries.ts";
 import { readEntry } from "./read.ts";
 
-/** A line with its entry; half lines, and others' lines, are none. */
+/** A whole line of ours, with its entry. */
 interface EntryLine {
   readonly text: string;
   readonly entry: RecordEntry;
@@ -16,7 +16,7 @@ function* entriesIn(lines: readonly string[]): Iterable<EntryLine> {
   }
 }
 
-/** Where a line does not follow the one before it, in words. What precedes the first line that is there cannot be told. */
+/** One sentence for each line that does not follow the one before it. Lines missing at the start go unnoticed. */
 export function brokenSeals(lines: readonly string[]): string[] {
   const last = new Map<string, EntryLine>();
   const broken: string[] = [];
@@ -24,7 +24,7 @@ export function brokenSeals(lines: readonly string[]): string[] {
     const { run, after } = line.entry;
     const before = last.get(run);
     last.set(run, line);
-    // versions that wrote none did so in the whole run
+    // earlier versions wrote no seals, in any line of a run
     const isSealed = after !== undefined || before?.entry.after !== undefined;
     if (before === undefined || !isSealed || after === sealOf(before.text)) continue;
     broken.push(
@@ -38,7 +38,7 @@ export function brokenSeals(lines: readonly string[]): string[] {
 export interface RecordComparison {
   /** Lines that are the same in both. */
   readonly same: number;
-  /** Lines of journals that the record does not have so, in words. Of runs whose beginning it has, and that could write all of their lines. */
+  /** Journal lines that the record lacks or has differently; only for runs that it has from the start, without gaps. */
   readonly others: readonly string[];
 }
 
@@ -61,8 +61,8 @@ export function compareWithJournals(
   }
   let same = 0;
   const others: string[] = [];
-  for (const [host, told] of Object.entries(journals))
-    for (const { text, entry } of entriesIn(told))
+  for (const [host, journal] of Object.entries(journals))
+    for (const { text, entry } of entriesIn(journal))
       if (expected.has(text)) same += 1;
       else if (whole.has(entry.run)) others.push(`${host}, ${entry.run}, ${time(entry)}: ${entryInWords(entry)}`);
   return { same, others };

@@ -1,7 +1,4 @@
-/**
- * The record of a run as data: the fields of each line, and how they are written to this machine's transcript and to the hosts'
- * journals.
- */
+/** The lines of a run's record, as they are written to the transcript here and to the hosts' journals. */
 import { createHash } from "node:crypto";
 import { maskLine } from "../../text/mask.ts";
 import { firstOfList } from "../../text/quote.ts";
@@ -9,7 +6,7 @@ import { firstOfList } from "../../text/quote.ts";
 /** How a step came out; a host that is left behind is done by the next run. */
 export type StepResult = "done" | "failed" | "left behind";
 
-/** `interrupted`: a step was under way, or was the last that was wanted; `pulumi is gone`: its provider ended itself between two steps. */
+/** `interrupted`: ended by a signal or Ctrl-C. `pulumi is gone`: the provider ended itself between two steps. */
 export type RunResult = "done" | "failed" | "interrupted" | "pulumi is gone";
 
 /** `not-done`: it was never sent; `unknown`: it was cut off, and may have done all, some or nothing. */
@@ -24,7 +21,7 @@ export interface RunBegins {
   readonly from?: string;
   readonly machine: string;
   readonly pid: number;
-  /** git commit of the program, `+changes` where its files are others by now; its version where it is in no work tree. */
+  /** The program's git commit, with `+changes` if its files differ; outside a work tree, its version. */
   readonly program: string;
   readonly project?: string;
   readonly stack?: string;
@@ -53,7 +50,7 @@ export interface ResourceEnds {
 export interface StepBegins {
   readonly kind: "step";
   readonly state: "begin";
-  /** Of this run. */
+  /** The step's number in this run. */
   readonly step: number;
   readonly resource: string;
   /** Its number among the steps of its resource, from 1. */
@@ -74,9 +71,9 @@ export interface StepEnds extends Omit<StepBegins, "state"> {
 export interface CommandBegins {
   readonly kind: "command";
   readonly state: "begin";
-  /** Of this run; steps and commands are counted together. */
+  /** The command's number in this run; steps and commands are counted together. */
   readonly id: number;
-  /** Whose it is. */
+  /** The number of its step. */
   readonly step: number;
   readonly host: string;
   readonly what: string;
@@ -92,9 +89,7 @@ export interface CommandEnds extends Omit<CommandBegins, "state" | "command"> {
   readonly seconds: number;
 }
 
-/**
- * A host that is left behind, whatever was or was not begun on it; or one whose answer was lost and that was seen to have done its step.
- */
+/** A host was left behind, or its step was found done after a lost answer. */
 export interface HostNote {
   readonly kind: "host";
   readonly state: "left behind" | "read back";
@@ -144,7 +139,7 @@ function shorter(fields: Readonly<Record<string, unknown>>): Record<string, unkn
     ([key, value]) => [key, Array.isArray(value) ? firstOfList(value.map(String), 3) : value] as const,
   );
   const isLonger = (a: unknown, b: unknown) => typeof a === "string" && a.length > String(b).length;
-  const [longest] = texts.reduce((most, one) => (isLonger(one[1], most[1]) ? one : most), ["", ""]);
+  const [longest] = texts.reduce((most, field) => (isLonger(field[1], most[1]) ? field : most), ["", ""]);
   return Object.fromEntries(
     texts.map(([key, value]) => [
       key,
@@ -172,7 +167,7 @@ export function maskedCommand(script: string): string {
   return beginningAndEnd(lines.join("\n"), longestCommand);
 }
 
-/** One line of text, masked, of at most 500 characters; what follows its first line (a host's own words) is left out. */
+/** The first line of a text, masked and cut to 500 characters; further lines are a host's own output. */
 export function maskedReason(text: string): string {
   const [first = ""] = text.replace(/; last lines:\n[^]*/, "").split("\n");
   return beginningAndEnd(maskLine(first.slice(0, longestLine)), 500, " … ");

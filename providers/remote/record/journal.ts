@@ -1,7 +1,4 @@
-/**
- * Lines for a host's journal. They wait for the next command that is sent there, which writes them first: so they cost no command of
- * their own.
- */
+/** Lines for a host's journal. They go with the next command that is sent there, and cost none of their own. */
 import { randomBytes } from "node:crypto";
 import { escapeControls } from "../../text/quote.ts";
 import { journalFlaw, journalScript } from "./journal-script.ts";
@@ -9,7 +6,7 @@ import { journalFlaw, journalScript } from "./journal-script.ts";
 /** Random, so that no host can know it beforehand. */
 const mark = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
 
-/** Lines that go with one command; the whole of it must fit into one word of the host's command line, of 128 KiB. */
+/** The most lines that go with one command, which must fit into one argument of 128 KiB. */
 const mostAtOnce = 20;
 
 /** Lines that go with a command. */
@@ -27,12 +24,12 @@ export const noLines: CarriedLines = { script: "", heard: (stderr) => stderr, ba
 export class Journal {
   /** The host's name. */
   readonly host: string;
-  readonly #flawed: (host: string, seen: string) => void;
+  readonly #flawed: (host: string, why: string) => void;
   #waiting: string[] = [];
   #broken = false;
 
   /** @param flawed called once when the journal cannot be written; it gets no more lines then */
-  constructor(host: string, flawed: (host: string, seen: string) => void) {
+  constructor(host: string, flawed: (host: string, why: string) => void) {
     this.host = host;
     this.#flawed = flawed;
   }
@@ -55,12 +52,12 @@ export class Journal {
     };
   }
 
-  /** Gives it up. */
-  fail(seen: string): void {
+  /** Stops writing to this journal. */
+  fail(why: string): void {
     if (this.#broken) return;
     this.#broken = true;
     this.#waiting = [];
-    this.#flawed(this.host, escapeControls(seen));
+    this.#flawed(this.host, escapeControls(why));
   }
 
   #heard(stderr: string): string {

@@ -1,4 +1,4 @@
-/** The step that a command belongs to, known wherever in the step it is sent, also when several steps run at the same time. */
+/** Ties each command to its step, also when several steps run at the same time. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Refusal } from "../../text/refusal.ts";
 import { redact, RemoteError } from "../host/errors.ts";

@@ -61,10 +61,12 @@ export function readRecord(lines: Iterable<string>): RecordedRuns {
 export function readEntry(line: string): RecordEntry | undefined {
   try {
     // journals have a long list as a text
-    const value: unknown = JSON.parse(line, (key, one: unknown) => (lists.has(key) && isText(one) ? [one] : one));
+    const value: unknown = JSON.parse(line, (key, field: unknown) =>
+      lists.has(key) && isText(field) ? [field] : field,
+    );
     if (typeof value !== "object" || value === null) return undefined;
     const { at, run, kind } = value as Partial<globalThis.Record<string, unknown>>;
-    const isOurs = [at, run, kind].every((one) => typeof one === "string") && Object.entries(value).every(fits);
+    const isOurs = [at, run, kind].every((field) => typeof field === "string") && Object.entries(value).every(fits);
     return isOurs ? (value as RecordEntry) : undefined;
   } catch {
     return undefined;
@@ -78,7 +80,7 @@ const texts = new Set(
 );
 const isText = (value: unknown): boolean => typeof value === "string";
 
-/** Whether a field has the type that its name has in every entry; fields of a later version may be anything. */
+/** Does the field have its known type? Fields of a later version may have any. */
 function fits([key, value]: [string, unknown]): boolean {
   if (numbers.has(key)) return typeof value === "number";
   if (lists.has(key)) return Array.isArray(value) && value.every(isText);

@@ -163,9 +163,6 @@ export class RunRecord {
   }
 }
 
-// Writes a step to the transcript, and to the journal of each host that it changes: there its beginning, the ends of its commands, and
-// its end.
-
 /** An error as one line for the record, secrets masked. */
 export const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 

@@ -1,7 +1,4 @@
-/**
- * Writes the lines of one run. A line that cannot be written is reported at once, and counted; before each new step, `require` asks for
- * that.
- */
+/** Writes the lines of one run. A line that fails is reported at once, and `require` then stops further steps. */
 import { messageOf } from "../../text/refusal.ts";
 import { type RecordEntry, type EntryContent, journalLineOf, recordLineOf, sealOf } from "./entries.ts";
 import type { Journal } from "./journal.ts";

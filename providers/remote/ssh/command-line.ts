@@ -16,14 +16,14 @@ export interface Wrapping {
  */
 const endedByHost = `command -v timeout >/dev/null 2>&1 && exec timeout -k 5 "$0" /bin/sh -c "$s"; `;
 
-/** What a host's profile, or pam_env, may set for its administrators, and what would lead our commands elsewhere: curl to a proxy, etcdctl and oc to another cluster. */
+/** Variables of a host's profile that would send curl to a proxy, or etcdctl and oc to another cluster. */
 const misleadingVariables = [
-  ...["http", "https", "ftp", "all", "no"].flatMap((one) => [`${one}_proxy`, `${one.toUpperCase()}_PROXY`]),
+  ...["http", "https", "ftp", "all", "no"].flatMap((scheme) => [`${scheme}_proxy`, `${scheme.toUpperCase()}_PROXY`]),
   ...["API", "CACERT", "CERT", "KEY", "ENDPOINTS", "USER", "PASSWORD", "WRITE_OUT", "HEX", "DEBUG", "DIAL_TIMEOUT"]
     .concat("COMMAND_TIMEOUT", "KEEPALIVE_TIME", "KEEPALIVE_TIMEOUT", "INSECURE_TRANSPORT", "INSECURE_SKIP_TLS_VERIFY")
     .concat("DISCOVERY_SRV", "DISCOVERY_SRV_NAME", "INSECURE_DISCOVERY", "CA_FILE", "CERT_FILE", "KEY_FILE", "ENDPOINT")
     .concat("PEERS", "OUTPUT", "NO_SYNC", "USERNAME", "TIMEOUT", "TOTAL_TIMEOUT")
-    .map((one) => `ETCDCTL_${one}`),
+    .map((option) => `ETCDCTL_${option}`),
   ...["KUBECONFIG", "LANGUAGE", "GREP_OPTIONS", "TAR_OPTIONS", "GZIP", "POSIXLY_CORRECT", "ENV", "BASH_ENV", "CDPATH"],
 ];
 
@@ -34,11 +34,11 @@ const commandEnvironment = `unset ${misleadingVariables.join(" ")}; PATH=$PATH:/
  * The command line for a script of POSIX sh. The user's login shell, which reads it first, may be anything: csh minds `!` and
  * newlines inside quotes, fish takes backslashes in them for escapes. So the script travels as `printf %b` octal.
  */
-export function sshCommandLine(script: string, w: Wrapping): string {
-  const boot = `${commandEnvironment}s=$(printf %b "$1"); ${w.deadline === undefined ? "" : endedByHost}exec /bin/sh -c "$s"`;
-  const sudo = w.become ? "sudo -n -- " : "";
-  const input = w.stdin ? "" : " </dev/null";
-  return `exec ${sudo}/bin/sh -c '${boot}' ${String(w.deadline ?? "sh")} '${octal(script)}'${input}`;
+export function sshCommandLine(script: string, wrapping: Wrapping): string {
+  const boot = `${commandEnvironment}s=$(printf %b "$1"); ${wrapping.deadline === undefined ? "" : endedByHost}exec /bin/sh -c "$s"`;
+  const sudo = wrapping.become ? "sudo -n -- " : "";
+  const input = wrapping.stdin ? "" : " </dev/null";
+  return `exec ${sudo}/bin/sh -c '${boot}' ${String(wrapping.deadline ?? "sh")} '${octal(script)}'${input}`;
 }
 
 /** UTF-8 bytes as they are where every shell leaves them alone within single quotes, else `\0ooo`. */

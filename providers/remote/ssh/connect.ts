@@ -33,28 +33,28 @@ export class NoConnection extends Error {
   }
 }
 
-/** The host knows no way to agree on a key but the slow one. */
+/** The host offers only group exchange, which is slow. */
 export class OnlyGroupExchange extends NoConnection {}
 
 /**
  * Connects and logs in, within 10 s.
- * @param slowly by group exchange, which nothing else of this process runs beside: checking the host's prime takes 1 to 5 s
- * @throws OnlySlowly where nothing else is possible; else NoConnection with what was seen; Refusal when known_hosts cannot be read
+ * @param slowly allow group exchange: checking the host's prime blocks this process for 1 to 5 s
+ * @throws OnlyGroupExchange if the host needs that; else NoConnection; Refusal when known_hosts cannot be read
  */
-export async function openConnection(e: Endpoint, slowly = false): Promise<SshConnection> {
-  const check = await hostKeyCheck(e.knownHosts, e.names, e.port);
+export async function openConnection(endpoint: Endpoint, slowly = false): Promise<SshConnection> {
+  const check = await hostKeyCheck(endpoint.knownHosts, endpoint.names, endpoint.port);
   if (check.types.length > 0 && check.algorithms.length === 0)
     throw new NoConnection(
-      `no SSH connection to ${userAtAddress(e)}: ${e.knownHosts} has only keys of a type that is not supported (${check.types.join(", ")})`,
+      `no SSH connection to ${userAtAddress(endpoint)}: ${endpoint.knownHosts} has only keys of a type that is not supported (${check.types.join(", ")})`,
       "add the host's ssh-ed25519, ecdsa or rsa key",
     );
-  const logIn = new LogInAttempt(e.user, e.identity);
+  const logIn = new LogInAttempt(endpoint.user, endpoint.identity);
   return new Promise((resolve, reject) => {
     const client = new ssh2.Client();
     const fail = (cause: Error) => {
       clearTimeout(timer);
       client.destroy();
-      reject(connectionFailure(e, check, logIn, cause, slowly));
+      reject(connectionFailure(endpoint, check, logIn, cause, slowly));
     };
     const patience = slowly ? 60_000 : connectDeadline;
     const timer = setTimeout(() => fail(new Error(`no log-in within ${patience / 1000} s`)), patience);
@@ -67,7 +67,7 @@ export async function openConnection(e: Endpoint, slowly = false): Promise<SshCo
       resolve(new SshConnection(client));
     });
     try {
-      client.connect({ ...clientOptions(e, check, logIn, slowly), readyTimeout: patience });
+      client.connect({ ...clientOptions(endpoint, check, logIn, slowly), readyTimeout: patience });
     } catch (error) {
       fail(error instanceof Error ? error : new Error(String(error)));
     }
@@ -106,17 +106,17 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
 
 const groupExchange = "diffie-hellman-group-exchange-sha256";
 
-function clientOptions(e: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowly: boolean): ConnectConfig {
-  const { privateKey, passphrase, agent } = e.identity;
+function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowly: boolean): ConnectConfig {
+  const { privateKey, passphrase, agent } = endpoint.identity;
   return {
-    host: e.address,
-    port: e.port,
-    username: e.user,
+    host: endpoint.address,
+    port: endpoint.port,
+    username: endpoint.user,
     ...(privateKey && { privateKey }),
     ...(passphrase !== undefined && { passphrase }),
     ...(agent !== undefined && { agent }),
     authHandler: logIn.offers(),
-    ...(e.sock ? { sock: e.sock } : {}),
+    ...(endpoint.sock ? { sock: endpoint.sock } : {}),
     agentForward: false,
     hostVerifier: (key: Buffer) => check.accepts(key),
     algorithms: {
@@ -133,13 +133,13 @@ function clientOptions(e: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, sl
 }
 
 function connectionFailure(
-  e: Endpoint,
+  endpoint: Endpoint,
   check: HostKeyCheck,
   logIn: LogInAttempt,
   cause: Error,
   slowly: boolean,
 ): NoConnection {
-  const at = `no SSH connection to ${userAtAddress(e)}`;
+  const at = `no SSH connection to ${userAtAddress(endpoint)}`;
   if (!slowly && /no matching key exchange/.test(cause.message)) return new OnlyGroupExchange(at, undefined, cause);
   if (slowly && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
@@ -151,7 +151,7 @@ function connectionFailure(
   if (refused) return new NoConnection(`${at}: ${refused.seen}`, refused.remedy, cause);
   if (/no matching host key/.test(cause.message))
     return new NoConnection(
-      `${at}: it has no host key of the types ${e.knownHosts} knows it by (${check.types.join(", ")})`,
+      `${at}: it has no host key of the types ${endpoint.knownHosts} knows it by (${check.types.join(", ")})`,
       "this may be another machine; compare its keys on the host's own console before changing the file",
       cause,
     );
@@ -160,8 +160,8 @@ function connectionFailure(
   return new NoConnection(`${at}: ${cause.message === "" ? errorCode(cause) : cause.message}`, undefined, cause);
 }
 
-function userAtAddress(e: Endpoint): string {
-  return `${e.user}@${e.address}:${String(e.port)}`;
+function userAtAddress(endpoint: Endpoint): string {
+  return `${endpoint.user}@${endpoint.address}:${String(endpoint.port)}`;
 }
 
 /** One log-in. */

@@ -52,14 +52,14 @@ export class SshConnection {
     return this.#busy > 1;
   }
 
-  /** Calls back once when the connection is lost, at once if it is already. @returns to be called if that is no longer wanted */
+  /** Calls back once when the connection is lost, at once if it is already. @returns a function that unsubscribes */
   onLost(listener: (cause: Error) => void): () => void {
     if (this.lost !== undefined) listener(this.lost);
     else this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Closes it if it was not used for so many seconds; a command that still has it finds it lost, and opens another. */
+  /** Closes the connection after so many idle seconds; the next command opens another. */
   rest(seconds: number): void {
     if (this.#busy > 0 || this.lost !== undefined || performance.now() - this.#used < seconds * 1000) return;
     this.#lose(new Error("nobody used it, so it was closed"));

@@ -52,7 +52,7 @@ export class Connections {
     const key = `${target.name} ${target.address} ${JSON.stringify(target.logIn ?? {})}`;
     const known = this.#hosts.get(key);
     if (known) return known;
-    const journal = new Journal(target.name, (name, seen) => this.#tellFlaw(name, seen));
+    const journal = new Journal(target.name, (name, why) => this.#tellFlaw(name, why));
     const host = new SshHost(target, {
       name: target.name,
       open: () => this.#line(key, () => this.#reach(target, settings)),
@@ -71,12 +71,12 @@ export class Connections {
     return host;
   }
 
-  #tellFlaw(host: string, seen: string): void {
+  #tellFlaw(host: string, why: string): void {
     this.#flaws += 1;
     const others = this.#flaws === mostJournalReports ? "; that of other hosts is told no more" : "";
     if (this.#flaws <= mostJournalReports)
       this.#say(
-        `[record] the journal of ${host} cannot be written (${seen}): it has no further line of this run; the transcript on this machine has them all${others}`,
+        `[record] the journal of ${host} cannot be written (${why}): it has no further line of this run; the transcript on this machine has them all${others}`,
       );
   }
 
@@ -93,9 +93,9 @@ export class Connections {
 
   /** Hangs up where nothing was sent for so many seconds; the next command connects anew. The bastion stays. */
   rest(seconds: number): void {
-    for (const [key, line] of this.#lines)
+    for (const [key, connection] of this.#lines)
       if (!isBastion(key))
-        line.then(
+        connection.then(
           (opened) => opened.rest(seconds),
           () => undefined,
         );
@@ -103,8 +103,8 @@ export class Connections {
 
   /** Breaks the connection to a host, as a link breaks: tests ask for that. */
   async cut(name: string): Promise<void> {
-    for (const [key, line] of this.#lines)
-      if (key.startsWith(`${name} `)) await line.then((opened) => opened.break()).catch(() => undefined);
+    for (const [key, connection] of this.#lines)
+      if (key.startsWith(`${name} `)) await connection.then((opened) => opened.break()).catch(() => undefined);
   }
 
   /** Ends every connection (within 2 s each) and opens no more; what is running then ends as lost. */
@@ -113,14 +113,14 @@ export class Connections {
     const lines = [...this.#lines];
     // bastions last: the others run through them
     for (const last of [false, true])
-      await Promise.all(lines.filter(([key]) => isBastion(key) === last).map(([, line]) => hangUp(line)));
+      await Promise.all(lines.filter(([key]) => isBastion(key) === last).map(([, connection]) => hangUp(connection)));
   }
 
   #line(key: string, open: () => Promise<Endpoint>): Promise<SshConnection> {
     if (this.#closed) return Promise.reject(new NoConnection("the connections were closed"));
     const there = this.#lines.get(key);
     if (there) return there;
-    const line = open()
+    const connection = open()
       .then((endpoint) => openConnection(endpoint))
       .catch((error: unknown) => {
         if (!(error instanceof OnlyGroupExchange)) throw error;
@@ -133,14 +133,14 @@ export class Connections {
         return opened;
       });
     const forget = () => {
-      if (this.#lines.get(key) === line) this.#lines.delete(key);
+      if (this.#lines.get(key) === connection) this.#lines.delete(key);
     };
-    line.then((opened) => opened.onLost(forget), forget);
-    this.#lines.set(key, line);
-    return line;
+    connection.then((opened) => opened.onLost(forget), forget);
+    this.#lines.set(key, connection);
+    return connection;
   }
 
-  /** What blocks this process for seconds: in between, whoever else is connected is heard. */
+  /** Queues work that blocks this process for seconds, so that other connections are served in between. */
   #oneByOne<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#slow.then(work);
     this.#slow = done.then(
@@ -155,18 +155,24 @@ export class Connections {
     const address = target.logIn?.sshAddress ?? target.address;
     const direct = { ...(await this.#common(settings)), user, names: [target.name, address], address, port };
     if (!bastion) return direct;
-    const line = await this.#line(bastionKey(bastion), () => this.#reachBastion(bastion, settings)).catch(
+    const connection = await this.#line(bastionKey(bastion), () => this.#reachBastion(bastion, settings)).catch(
       (error: unknown) => {
         if (!(error instanceof NoConnection)) throw error;
         throw new NoConnection(`bastion: ${error.message}`, error.remedy, error);
       },
     );
-    return { ...direct, sock: await openTunnel(line, address, port) };
+    return { ...direct, sock: await openTunnel(connection, address, port) };
   }
 
   async #reachBastion(b: Bastion, settings: SshSettings): Promise<Endpoint> {
-    const own = sshSettingsFor(settings, { privateKeyPath: b.privateKeyPath });
-    return { ...(await this.#common(own)), user: b.user, names: [b.host], address: b.host, port: b.port ?? 22 };
+    const bastionSettings = sshSettingsFor(settings, { privateKeyPath: b.privateKeyPath });
+    return {
+      ...(await this.#common(bastionSettings)),
+      user: b.user,
+      names: [b.host],
+      address: b.host,
+      port: b.port ?? 22,
+    };
   }
 
   async #common(settings: SshSettings): Promise<{ knownHosts: string; identity: SshIdentity }> {
@@ -188,8 +194,8 @@ const mostJournalReports = 5;
 const bastionKey = (bastion: Bastion): string => ` bastion ${JSON.stringify(bastion)}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 
-async function hangUp(line: Promise<SshConnection> | undefined): Promise<void> {
-  const opened = await line?.catch(() => undefined);
+async function hangUp(connection: Promise<SshConnection> | undefined): Promise<void> {
+  const opened = await connection?.catch(() => undefined);
   await opened?.close();
 }
 
@@ -202,16 +208,16 @@ const limit = 4096;
  * Runs a command that prints nothing. Other faults of the host are left to the first real command, which reports them.
  * @throws NoConnection when something is printed all the same; the connection is closed then
  */
-export async function requireQuietLogIn(line: SshConnection): Promise<SshConnection> {
-  const running = await startCommand(line, "exec /bin/sh -c :", patience).catch(() => undefined);
-  if (running === undefined) return line;
+export async function requireQuietLogIn(connection: SshConnection): Promise<SshConnection> {
+  const running = await startCommand(connection, "exec /bin/sh -c :", patience).catch(() => undefined);
+  if (running === undefined) return connection;
   const got = await collectOutput(running, { deadline: patience, limit });
-  if (got.stdout.length === 0 && got.cut !== "limit") return line;
-  await line.close();
+  if (got.stdout.length === 0 && got.cut !== "limit") return connection;
+  await connection.close();
   const [first = ""] = got.stdout.toString("utf8", 0, 200).trimStart().split("\n");
-  const seen = got.stdout.length === 0 ? `more than ${limit} bytes` : escapeControls(first);
+  const printed = got.stdout.length === 0 ? `more than ${limit} bytes` : escapeControls(first);
   throw new NoConnection(
-    `the log-in shell there prints something before any command has run: ${seen}`,
+    `the log-in shell there prints something before any command has run: ${printed}`,
     "make its rc file (~/.bashrc, /etc/bashrc, /etc/profile.d) silent where the shell is not interactive, or remove the forced command",
   );
 }

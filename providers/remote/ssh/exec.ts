@@ -2,7 +2,7 @@
 import type { ClientChannel } from "ssh2";
 import type { SshConnection } from "./connection.ts";
 
-/** How a command ended. Without a code it was killed by a signal, or the connection was lost, and then its end is not known. */
+/** How a command ended. There is no code after a signal or a lost connection. */
 export interface CommandEnding {
   readonly code: number | null;
   readonly signal?: string;
@@ -29,14 +29,14 @@ const grace = 1000;
  * @param patience milliseconds to wait for the channel
  * @throws what ssh2 says (with a numeric `reason` when the host would not open a channel), StartTimeout
  */
-export function startCommand(line: SshConnection, command: string, patience: number): Promise<RunningCommand> {
+export function startCommand(connection: SshConnection, command: string, patience: number): Promise<RunningCommand> {
   return new Promise((resolve, reject) => {
     let late = false;
     const timer = setTimeout(() => {
       late = true;
       reject(new StartTimeout("the host did not begin the command"));
     }, patience);
-    line.client.exec(command, (error, channel) => {
+    connection.client.exec(command, (error, channel) => {
       clearTimeout(timer);
       if (error) {
         reject(error);
@@ -44,7 +44,7 @@ export function startCommand(line: SshConnection, command: string, patience: num
       }
       channel.on("error", () => undefined);
       channel.stderr.on("error", () => undefined);
-      const running = { channel, ended: waitForEnd(line, channel) };
+      const running = { channel, ended: waitForEnd(connection, channel) };
       if (late) void stopCommand(running);
       else resolve(running);
     });
@@ -79,17 +79,17 @@ export function isChannelRefused(error: unknown): boolean {
   return error instanceof Error && "reason" in error && typeof error.reason === "number";
 }
 
-function waitForEnd(line: SshConnection, channel: ClientChannel): Promise<CommandEnding> {
+function waitForEnd(connection: SshConnection, channel: ClientChannel): Promise<CommandEnding> {
   return new Promise((resolve) => {
-    let seen: CommandEnding = { code: null };
+    let ending: CommandEnding = { code: null };
     channel.once("exit", (code: number | null, signal?: string) => {
-      seen = signal === undefined ? { code } : { code, signal };
+      ending = signal === undefined ? { code } : { code, signal };
     });
-    const forget = line.onLost((lost) => resolve({ code: null, lost }));
+    const forget = connection.onLost((lost) => resolve({ code: null, lost }));
     channel.once("close", () => {
       forget();
-      // ssh2 closes every channel when the connection breaks: an exit code seen before that says nothing about the output.
-      resolve(line.lost === undefined ? seen : { code: null, lost: line.lost });
+      // ssh2 closes every channel when the connection breaks: an earlier exit code does not prove the output whole
+      resolve(connection.lost === undefined ? ending : { code: null, lost: connection.lost });
     });
   });
 }

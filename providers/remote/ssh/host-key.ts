@@ -10,7 +10,7 @@ import { findKnownKeys, keyType, type KnownKeys } from "./known-hosts.ts";
 
 /** What must be true of the key a host shows. */
 export interface HostKeyCheck {
-  /** Signature algorithms to offer: those known_hosts has keys for. Empty = ssh2's own list, to learn the key of an unknown host. */
+  /** The signature algorithms that known_hosts has keys for; empty means ssh2's own list, for an unknown host. */
   readonly algorithms: ServerHostKeyAlgorithm[];
   /** The host verifier. Remembers why it said no. */
   accepts(key: Buffer): boolean;

@@ -39,24 +39,24 @@ export interface KnownKeys {
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
   const { entries, authorities } = parse(text);
   const wanted = [...new Set(names.map((n) => lookupName(n, port)))];
-  const byName = wanted.map((name) => entries.filter((e) => matchesHost(e.hosts, name)));
-  const keys = byName.map((found) => found.filter((e) => !e.revoked));
-  const revoked = byName.flat().filter((e) => e.revoked);
+  const byName = wanted.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
+  const keys = byName.map((entries) => entries.filter((entry) => !entry.revoked));
+  const revoked = byName.flat().filter((entry) => entry.revoked);
   const all = keys.flat();
   return {
-    types: [...new Set(all.map((e) => e.type))],
-    lines: [...new Set(all.map((e) => e.line))].sort((a, b) => a - b),
+    types: [...new Set(all.map((entry) => entry.type))],
+    lines: [...new Set(all.map((entry) => entry.line))].sort((a, b) => a - b),
     onlyAuthority: all.length === 0 && wanted.some((name) => authorities.some((hosts) => matchesHost(hosts, name))),
     ownerOf(key) {
-      const other = entries.find((e) => e.key.equals(key) && !e.revoked && !all.includes(e));
+      const other = entries.find((entry) => entry.key.equals(key) && !entry.revoked && !all.includes(entry));
       return other && `line ${other.line}${other.hosts.startsWith("|") ? "" : ` (${other.hosts})`}`;
     },
     accepts(key) {
-      if (revoked.some((e) => e.key.equals(key))) return "revoked";
+      if (revoked.some((entry) => entry.key.equals(key))) return "revoked";
       if (all.length === 0) return "unknown";
       const type = keyType(key);
-      const deciding = keys.find((found) => found.some((e) => e.type === type)) ?? [];
-      return deciding.some((e) => e.key.equals(key)) ? "match" : "mismatch";
+      const deciding = keys.find((entries) => entries.some((entry) => entry.type === type)) ?? [];
+      return deciding.some((entry) => entry.key.equals(key)) ? "match" : "mismatch";
     },
   };
 }
@@ -84,7 +84,7 @@ function parse(text: string): { entries: KnownHostsLine[]; authorities: string[]
     if (marker === "@cert-authority") authorities.push(hosts);
     if (marker !== undefined && marker !== "@revoked") continue;
     const key = Buffer.from(base64, "base64");
-    // A blob that calls itself otherwise than its line does is damaged: no key, rather than half a key.
+    // A key whose own type differs from its line's is damaged, and ignored.
     if (keyType(key) !== type) continue;
     entries.push({ line: index + 1, revoked: marker === "@revoked", hosts, type, key });
   }

@@ -1,9 +1,9 @@
-/** The three ways to use a command's output: all of it, as a stream, or its first line. Plain functions over a Running. */
+/** The three ways to read a command's output: all of it, as a stream, or its first line. */
 import { PassThrough, type Readable } from "node:stream";
 import { deferred } from "./deferred.ts";
 import { stopCommand, type CommandEnding, type RunningCommand } from "./exec.ts";
 
-/** How `collect` ended: whole, or cut off by us. */
+/** How `collectOutput` ended: whole, or cut off by us. */
 export type CollectedOutput = CommandEnding & {
   readonly stdout: Buffer;
   readonly stderr: Buffer;
@@ -12,10 +12,10 @@ export type CollectedOutput = CommandEnding & {
   readonly unfed?: Error;
 };
 
-/** Feeds a command and keeps its output, at most `limit` bytes and until `deadline` (milliseconds from now). Never rejects. */
+/** Feeds a command and keeps its output, up to `limit` bytes and `deadline` milliseconds. Never rejects. */
 export async function collectOutput(
   running: RunningCommand,
-  o: { stdin?: string | Buffer | (() => Readable) | undefined; deadline: number; limit: number },
+  options: { stdin?: string | Buffer | (() => Readable) | undefined; deadline: number; limit: number },
 ): Promise<CollectedOutput> {
   const { channel, ended } = running;
   const stdout: Buffer[] = [];
@@ -30,14 +30,14 @@ export async function collectOutput(
   const keep = (into: Buffer[]) => (chunk: Buffer) => {
     if (cut === "limit") return;
     size += chunk.length;
-    if (size > o.limit) cutOff("limit");
+    if (size > options.limit) cutOff("limit");
     else into.push(chunk);
   };
   channel.on("data", keep(stdout));
   channel.stderr.on("data", keep(stderr));
   let unfed: Error | undefined;
-  if (typeof o.stdin === "function") {
-    const source = o.stdin();
+  if (typeof options.stdin === "function") {
+    const source = options.stdin();
     source.once("error", (error: Error) => {
       unfed = error;
       void stopCommand(running).then(() => stopped.resolve({ code: null }));
@@ -45,8 +45,8 @@ export async function collectOutput(
     // not `pipeline`: at a failure it would destroy the channel, and with it the exit code and what the command said
     source.pipe(channel);
     void ended.then(() => source.destroy());
-  } else if (o.stdin !== undefined) channel.end(o.stdin);
-  const timer = setTimeout(() => cutOff("deadline"), o.deadline);
+  } else if (options.stdin !== undefined) channel.end(options.stdin);
+  const timer = setTimeout(() => cutOff("deadline"), options.deadline);
   // sshd does not close the channel before the command has ended, however often it is asked to.
   const end = await Promise.race([ended, stopped.promise]);
   clearTimeout(timer);
@@ -68,7 +68,7 @@ export type Stall = "deadline" | "idle" | "reader";
  */
 export function watchOutput(
   running: RunningCommand,
-  o: { deadline: number; idle: number },
+  options: { deadline: number; idle: number },
   stalled: (why: Stall) => void,
 ): { stdout: PassThrough; stderr: () => string } {
   const { channel, ended } = running;
@@ -82,12 +82,12 @@ export function watchOutput(
   };
   let quiet = 0;
   // Counted in steps, so that a reader who is not ready for more does not look like a silent host.
-  const step = Math.max(10, Math.min(1000, o.idle / 4));
+  const step = Math.max(10, Math.min(1000, options.idle / 4));
   const pulse = setInterval(() => {
     quiet = stdout.writableNeedDrain ? 0 : quiet + step;
-    if (quiet > o.idle) giveUp("idle");
+    if (quiet > options.idle) giveUp("idle");
   }, step);
-  const timer = setTimeout(() => giveUp("deadline"), o.deadline);
+  const timer = setTimeout(() => giveUp("deadline"), options.deadline);
   channel.on("data", () => (quiet = 0));
   const stderr = keepTail(channel.stderr, () => (quiet = 0));
   // The stream itself is ended by the caller, once the exit code is known to be there.

@@ -63,8 +63,8 @@ async function loadKey(configured: string, passphrase: string | undefined): Prom
   const privateKey = await readPrivate(path);
   const key = ssh2.utils.parseKey(privateKey, passphrase);
   if (key instanceof Error) {
-    const seen = pkcs8.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
-    throw new Refusal("private-key", unusable(path, seen, passphrase !== undefined), { cause: key });
+    const why = pkcs8.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
+    throw new Refusal("private-key", unusable(path, why, passphrase !== undefined), { cause: key });
   }
   if (!key.isPrivateKey())
     throw new Refusal(

@@ -21,15 +21,15 @@ export interface HostContext {
   readonly openAside: () => Promise<SshConnection>;
   /** May what was decided at that moment still be sent? Undefined = yes; else it is known when this resolves. */
   readonly guard: (decided: Moment) => Promise<void> | undefined;
-  /** To be called when a command was sent; in a lab it may return a fault to bring about, if the command may change something. */
+  /** Called after a command was sent; in a lab it may return a fault to bring about. */
   readonly sent: (changes: boolean) => FaultKind | undefined;
   /** Lines that wait for its journal. */
   readonly journal: Journal;
 }
 
 /** What must not appear in a message about a command: its own secrets, and our passphrase. */
-export const secretsOf = ({ sshPassphrase }: SshSettings, own: readonly string[] = []): string[] => [
-  ...own,
+export const secretsOf = ({ sshPassphrase }: SshSettings, ofCommand: readonly string[] = []): string[] => [
+  ...ofCommand,
   ...(sshPassphrase === undefined ? [] : [sshPassphrase]),
 ];
 
@@ -57,10 +57,7 @@ export interface SentCommand {
   readonly failEnded: (end: CommandEnding, output: string) => RemoteError;
 }
 
-/**
- * How often, and after how many seconds, a session is asked for again that the host refused although no other of ours is open: the last
- * one may not have ended there yet.
- */
+/** A refused session is retried even if no other of ours is open: the last one may not have ended there yet. */
 const mostRetries = 10;
 const secondsBetweenRetries = 0.2;
 
@@ -113,7 +110,7 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
   }
 }
 
-/** The command runs to its end on the host, but its answer is lost, even one that came together with the host's word that it has begun. */
+/** An injected fault: the command runs to its end on the host, and its whole answer is lost. */
 const withLostAnswer = (running: RunningCommand): RunningCommand => ({
   ...running,
   ended: running.ended.then(({ lost = new Error("fault: the answer was lost") }) => ({ code: null, lost })),

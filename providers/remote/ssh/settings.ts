@@ -24,16 +24,18 @@ export interface Bastion {
 }
 
 /** The settings of one host. */
-export function sshSettingsFor(common: SshSettings, own: LogInSettings = {}): SshSettings {
+export function sshSettingsFor(common: SshSettings, logIn: LogInSettings = {}): SshSettings {
   const { agent, bastion: usual, ...rest } = common;
-  const bastion = own.bastion ?? usual;
+  const bastion = logIn.bastion ?? usual;
   return {
     ...rest,
-    user: own.user ?? common.user,
-    port: own.port ?? common.port,
-    become: own.become ?? common.become,
+    user: logIn.user ?? common.user,
+    port: logIn.port ?? common.port,
+    become: logIn.become ?? common.become,
     // a key of its own is meant instead of the agent's
-    ...(own.privateKeyPath === undefined ? agent !== undefined && { agent } : { privateKeyPath: own.privateKeyPath }),
+    ...(logIn.privateKeyPath === undefined
+      ? agent !== undefined && { agent }
+      : { privateKeyPath: logIn.privateKeyPath }),
     ...(bastion !== undefined && bastion !== false && { bastion }),
   };
 }

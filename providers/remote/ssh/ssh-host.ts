@@ -33,27 +33,37 @@ export class SshHost implements RemoteHost {
     this.#context = context;
   }
 
-  ask(script: string, o: CommandOptions): Promise<CommandResult> {
-    return this.#send(script, o, false);
+  ask(script: string, options: CommandOptions): Promise<CommandResult> {
+    return this.#send(script, options, false);
   }
 
-  run(script: string, o: CommandOptions): Promise<CommandResult> {
-    return recordCommand(this.#sent(script, o), () => this.#send(...withCommandFault(this.name, script, o), true));
+  run(script: string, options: CommandOptions): Promise<CommandResult> {
+    return recordCommand(this.#sent(script, options), () =>
+      this.#send(...withCommandFault(this.name, script, options), true),
+    );
   }
 
-  async #send(script: string, o: CommandOptions, changes: boolean): Promise<CommandResult> {
-    const begun = await this.#begin(script, o, { deadline: o.deadline, stdin: o.stdin !== undefined, changes });
-    const limit = o.limit ?? defaultOutputLimit;
-    const left = begun.since + o.deadline * 1000 - performance.now();
-    const got = await collectOutput(begun.running, { stdin: o.stdin, deadline: left, limit });
+  async #send(script: string, options: CommandOptions, changes: boolean): Promise<CommandResult> {
+    const begun = await this.#begin(script, options, {
+      deadline: options.deadline,
+      stdin: options.stdin !== undefined,
+      changes,
+    });
+    const limit = options.limit ?? defaultOutputLimit;
+    const left = begun.since + options.deadline * 1000 - performance.now();
+    const got = await collectOutput(begun.running, { stdin: options.stdin, deadline: left, limit });
     const took = performance.now() - begun.since;
     const stderr = begun.carried.heard(got.stderr.toString("utf8"));
     const output = outputOf(got.stdout, stderr);
     if (got.cut === "limit")
       throw begun.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
     // The host's own `timeout` may have been a little faster than our timer.
-    if (got.cut === "deadline" || (got.code !== 0 && !got.lost && took >= o.deadline * 1000))
-      throw begun.fail({ outcome: "unknown", seen: `not finished within ${o.deadline} s, so it was ended`, output });
+    if (got.cut === "deadline" || (got.code !== 0 && !got.lost && took >= options.deadline * 1000))
+      throw begun.fail({
+        outcome: "unknown",
+        seen: `not finished within ${options.deadline} s, so it was ended`,
+        output,
+      });
     if (got.unfed !== undefined)
       throw begun.fail({
         outcome: "unknown",
@@ -61,15 +71,15 @@ export class SshHost implements RemoteHost {
         output,
         cause: got.unfed,
       });
-    if (got.code === null || this.#stoppedBySudo(got.code, stderr) || !isAcceptedExit(got.code, o.ok))
+    if (got.code === null || this.#stoppedBySudo(got.code, stderr) || !isAcceptedExit(got.code, options.ok))
       throw begun.failEnded(got, output);
     return { code: got.code, stdout: got.stdout.toString("utf8"), bytes: got.stdout, stderr, took };
   }
 
-  async stream(script: string, o: StreamOptions): ReturnType<RemoteHost["stream"]> {
-    const ended = recordBeginning(this.#sent(script, o));
+  async stream(script: string, options: StreamOptions): ReturnType<RemoteHost["stream"]> {
+    const ended = recordBeginning(this.#sent(script, options));
     try {
-      const streaming = await this.#stream(script, o);
+      const streaming = await this.#stream(script, options);
       streaming.done.then(
         ({ code }) => ended({ outcome: "done", exit: code }),
         (error: unknown) => ended(outcomeOfError(error)),
@@ -81,16 +91,16 @@ export class SshHost implements RemoteHost {
     }
   }
 
-  async #stream(asked: string, wanted: StreamOptions): ReturnType<RemoteHost["stream"]> {
-    const [script, o] = withCommandFault(this.name, asked, wanted);
-    const begun = await this.#begin(script, o, { deadline: o.deadline, stdin: false, changes: true });
+  async #stream(original: string, wanted: StreamOptions): ReturnType<RemoteHost["stream"]> {
+    const [script, options] = withCommandFault(this.name, original, wanted);
+    const begun = await this.#begin(script, options, { deadline: options.deadline, stdin: false, changes: true });
     const seen: Record<Stall, string> = {
-      deadline: `not finished within ${o.deadline} s, so it was ended`,
-      idle: `no byte for ${o.idle} s, so it was ended`,
+      deadline: `not finished within ${options.deadline} s, so it was ended`,
+      idle: `no byte for ${options.idle} s, so it was ended`,
       reader: "nobody read on, so it was ended",
     };
     const stalled = deferred<never>();
-    const limits = { deadline: o.deadline * 1000, idle: o.idle * 1000 };
+    const limits = { deadline: options.deadline * 1000, idle: options.idle * 1000 };
     const { stdout, stderr: heard } = watchOutput(begun.running, limits, (why) =>
       stalled.reject(begun.fail({ outcome: "unknown", seen: seen[why], output: stderr() })),
     );
@@ -98,7 +108,7 @@ export class SshHost implements RemoteHost {
     const finished = begun.running.ended.then((end) => {
       if (end.code === null || this.#stoppedBySudo(end.code, stderr())) throw begun.failEnded(end, stderr());
       // as in `run`: the host's own `timeout` may have been a little faster
-      if (end.code !== 0 && performance.now() - begun.since >= o.deadline * 1000)
+      if (end.code !== 0 && performance.now() - begun.since >= options.deadline * 1000)
         throw begun.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
       return { code: end.code, stderr: stderr() };
     });
@@ -110,14 +120,14 @@ export class SshHost implements RemoteHost {
     return { stdout, done };
   }
 
-  async hold(script: string, o: HoldOptions): Promise<HeldCommand> {
+  async hold(script: string, options: HoldOptions): Promise<HeldCommand> {
     // a connection of its own: where sshd allows one session (MaxSessions 1), it would leave none for the commands
     const aside = { ...this.#context, open: this.#context.openAside };
-    const begun = await this.#begin(script, o, { stdin: true, changes: false }, noLines, aside);
+    const begun = await this.#begin(script, options, { stdin: true, changes: false }, noLines, aside);
     const { channel, ended } = begun.running;
     const stderr = keepTail(channel.stderr);
     const late = deferred<"late">();
-    const timer = setTimeout(() => late.resolve("late"), o.deadline * 1000);
+    const timer = setTimeout(() => late.resolve("late"), options.deadline * 1000);
     const line = await Promise.race([readFirstLine(channel), late.promise, ended.then((end) => ({ end }))]);
     clearTimeout(timer);
     if (typeof line === "object" && "end" in line) throw begun.failEnded(line.end, stderr());
@@ -125,7 +135,7 @@ export class SshHost implements RemoteHost {
       void stopCommand(begun.running);
       channel.end();
       const seen =
-        line === "late" ? `no answer within ${o.deadline} s, so it was ended` : "64 KiB without an end of line";
+        line === "late" ? `no answer within ${options.deadline} s, so it was ended` : "64 KiB without an end of line";
       throw begun.fail({ outcome: "unknown", seen, output: stderr() });
     }
     return { line: line.text, ask: askOverChannel(channel), ...releaseAndLoss(begun, stderr) };
@@ -134,13 +144,13 @@ export class SshHost implements RemoteHost {
   /** Lines that wait for the host's journal are written by the same command, before its script. */
   async #begin(
     script: string,
-    o: { what: string; deadline: number; secrets?: readonly string[] },
+    options: { what: string; deadline: number; secrets?: readonly string[] },
     { changes, ...w }: { deadline?: number; stdin: boolean; changes: boolean },
     carried = this.#context.journal.take(),
     context = this.#context,
   ): Promise<SentCommand & { carried: CarriedLines }> {
     const line = sshCommandLine(carried.script + script, { become: this.#context.settings.become, ...w });
-    const intent = { what: o.what, script, line, deadline: o.deadline, changes, secrets: o.secrets };
+    const intent = { what: options.what, script, line, deadline: options.deadline, changes, secrets: options.secrets };
     const begun = await sendCommand(context, intent).catch((error: unknown) => {
       if (error instanceof RemoteError && error.outcome === "not-done") carried.back();
       throw error;
@@ -148,9 +158,9 @@ export class SshHost implements RemoteHost {
     return { ...begun, carried };
   }
 
-  #sent(script: string, o: Omit<RecordableCommand, "host" | "journal" | "script">): RecordableCommand {
-    const secrets = secretsOf(this.#context.settings, o.secrets);
-    return { host: this.name, journal: this.#context.journal, script, what: o.what, secrets };
+  #sent(script: string, options: Omit<RecordableCommand, "host" | "journal" | "script">): RecordableCommand {
+    const secrets = secretsOf(this.#context.settings, options.secrets);
+    return { host: this.name, journal: this.#context.journal, script, what: options.what, secrets };
   }
 
   #stoppedBySudo(code: number, stderr: string): boolean {

@@ -62,9 +62,9 @@ export function iniLineWithPattern(
 
 /** The line of each group's first section, in file order. */
 function firstHeaders(sections: readonly IniSection[]): Map<string, number> {
-  const found = new Map<string, number>();
-  for (const { group, line } of sections) if (!found.has(group)) found.set(group, line);
-  return found;
+  const headers = new Map<string, number>();
+  for (const { group, line } of sections) if (!headers.has(group)) headers.set(group, line);
+  return headers;
 }
 
 /** The INI lines as an inventory. */
@@ -87,14 +87,11 @@ export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
 const declarationsOf = ({ names, port, variables }: IniHost, group: string, line: number): HostDeclaration[] =>
   names.map((name) => ({ group, name, line, at: line, variables, port }));
 
-// Pure: a host becomes the first of a group, because openshift-ansible calls the first of `masters` and of `etcd` the holder of the
-// cluster's authorities. Its line moves to the front with the comments right above it; every other byte stays.
-
-/** @throws Refusal naming the line that cannot be split */
+/** Moves a host's line, with the comments above it, to the front of its group. @throws Refusal naming the line */
 export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToFront): string {
-  const own = lines.filter((line) => line.host && line.section.group === owner);
-  const first = own[0];
-  const from = own.find((line) => line.host?.names.includes(name));
+  const groupLines = lines.filter((line) => line.host && line.section.group === owner);
+  const first = groupLines[0];
+  const from = groupLines.find((line) => line.host?.names.includes(name));
   if (!first || !from?.host) return joinLines(lines);
   const rest = iniLineWithout(from, new Set([name]));
   const body = rest.length > 0 ? iniLineWithPattern(from.body, from.host, name) : from.body;

@@ -42,7 +42,7 @@ const GROUP = /^([^:\]\s]+)\s*(?:#.*)?$/;
 
 const KINDS: Record<string, IniSection["kind"]> = { hosts: "hosts", children: "children", vars: "vars" };
 
-/** To Ansible (Python's `splitlines` and `strip`) these end a line, or are (U+FEFF) or are not (U+001F) part of a word. */
+/** Characters that Python's `splitlines` and `strip`, and so Ansible, treat differently from JavaScript. */
 const STRAY = /[\x0b-\x0d\x1c-\x1f\x85\u2028\u2029\ufeff]/;
 
 /**
@@ -55,7 +55,7 @@ export function readIni(text: string): IniLine[] {
   return splitLines(text).map(({ body, eol }, index) => {
     const number = index + 1;
     const content = body.trim();
-    // in front of a comment it is a host without a name to Ansible, which does no harm
+    // Ansible takes a byte order mark in front of a comment for a nameless host, which does no harm
     if (index === 0 && /^\ufeff\s*(?:[#;]|$)/.test(body)) return { number, body, eol, section };
     if (index === 0 && body.startsWith("\ufeff"))
       refuseLine(
@@ -126,17 +126,17 @@ function readIniHost(body: string, line: number): IniHost {
     const words = splitHostLine(body.trim());
     const first = words[0];
     if (!first || first.value === "") throw new SyntaxError("no host name");
-    const found = readHostPattern(first.value);
-    if (first.value.trim() === "---" || (first.value.trim().endsWith(":") && found.port === undefined))
+    const parsed = readHostPattern(first.value);
+    if (first.value.trim() === "---" || (first.value.trim().endsWith(":") && parsed.port === undefined))
       throw new SyntaxError(
         `${first.value} looks like YAML, which Ansible expects in files that end in .yml, .yaml or .json`,
       );
     const variables = words.length === 1 ? noVariables : readHostVariables(words);
     const written = body.slice(indent + first.start, indent + first.end);
     const inQuotes = written === `"${first.value}"` || written === `'${first.value}'`;
-    const start = indent + first.start + found.at + (inQuotes ? 1 : 0);
+    const start = indent + first.start + parsed.at + (inQuotes ? 1 : 0);
     const quoted = written !== first.value && !inQuotes;
-    return { ...found, variables, start, end: start + found.pattern.length, quoted };
+    return { ...parsed, variables, start, end: start + parsed.pattern.length, quoted };
   } catch (error) {
     if (error instanceof RangeError || error instanceof SyntaxError)
       refuseLine("inventory-line", line, `cannot be understood: ${error.message}`);
@@ -146,12 +146,12 @@ function readIniHost(body: string, line: number): IniHost {
 
 /** Those behind the host name. */
 function readHostVariables(words: readonly InventoryWord[]): Variables {
-  const found = new Map<string, VariableValue>();
+  const variables = new Map<string, VariableValue>();
   for (let n = 1; n < words.length; n += 1) {
     const word = words[n]?.value ?? "";
     const at = word.indexOf("=");
     if (at < 0) throw new SyntaxError(`a word behind the host name that is not key=value`);
-    found.set(word.slice(0, at), { form: "ini", text: word.slice(at + 1) });
+    variables.set(word.slice(0, at), { form: "ini", text: word.slice(at + 1) });
   }
-  return found;
+  return variables;
 }

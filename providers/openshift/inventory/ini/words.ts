@@ -16,7 +16,7 @@ export const splitHostLine = (body: string): InventoryWord[] => splitOrdinaryLin
 /** Plain characters, then perhaps one pair of quotes up to the word's end. */
 const WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
 
-/** Nearly every line, in a fraction of the time. Undefined for one with anything else. */
+/** A fast way for ordinary lines; undefined for any other. */
 function splitOrdinaryLine(body: string): InventoryWord[] | undefined {
   const words: InventoryWord[] = [];
   for (let start = 0; start < body.length; start += 1) {
@@ -70,7 +70,7 @@ function splitAnyLine(body: string): InventoryWord[] {
 
 const SPECIAL = /[ \t"'\\#]/g;
 
-/** Behind the characters from there on that mean themselves, in quotes or not. */
+/** The index behind a run of characters without special meaning. */
 function plainRun(body: string, from: number): number {
   SPECIAL.lastIndex = from;
   return SPECIAL.exec(body)?.index ?? body.length;

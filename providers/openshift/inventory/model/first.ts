@@ -26,9 +26,11 @@ export function findMoveToFront(
   const names = namesOfHost(inventory, resolved, host);
   const name = members.find((each) => names.has(each));
   if (name === undefined || name === members[0]) return undefined;
-  const owner = groupWithDescendants(resolved, group).find((each) => inventory.hosts.some((one) => one.group === each));
-  const own = inventory.hosts.some((each) => each.group === owner && each.name === name);
-  if (owner !== undefined && own) return { owner, name };
+  const owner = groupWithDescendants(resolved, group).find((each) =>
+    inventory.hosts.some((entry) => entry.group === each),
+  );
+  const isInOwner = inventory.hosts.some((each) => each.group === owner && each.name === name);
+  if (owner !== undefined && isInOwner) return { owner, name };
   throw new Refusal(
     "first-in-other-group",
     `${name} is to be the first of [${group}] in the inventory, which takes its first host from [${owner ?? ""}], and ` +

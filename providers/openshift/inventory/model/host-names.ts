@@ -24,7 +24,8 @@ export function namesOfHost(
     const address = variableText(each, "ansible_host", "ansible_ssh_host");
     if (address === undefined || !isHost(pythonString(address))) continue;
     const declaration = hosts.findLast(
-      (one) => one.name === name && (one.variables.has("ansible_host") || one.variables.has("ansible_ssh_host")),
+      (entry) =>
+        entry.name === name && (entry.variables.has("ansible_host") || entry.variables.has("ansible_ssh_host")),
     );
     aliases.push({
       name,

@@ -11,12 +11,12 @@ export interface GroupPlace {
 /** How an inventory is written. */
 export type InventoryForm = "ini" | "yaml";
 
-/** A variable's value as the file spells it: equal texts of one form mean equal values to every version of Ansible. */
+/** A value as the file spells it: within one form, equal texts are equal values to every version of Ansible. */
 export interface VariableValue {
   readonly form: InventoryForm;
-  /** INI: what stands behind `=`, a host line's quotes undone; a Python literal, or else a string. YAML: as one line of flow. */
+  /** INI: the text behind `=`, without a host line's quotes. YAML: the value as one line of flow. */
   readonly text: string;
-  /** The mapping that this one takes the place of, and that Ansible merges with it where `hash_behaviour` is `merge`. */
+  /** The mapping that this one replaces, or is merged with where `hash_behaviour` is `merge`. */
   readonly over?: VariableValue;
 }
 
@@ -56,10 +56,7 @@ export interface Inventory {
   readonly varsOf: readonly { readonly group: string; readonly line: number }[];
 }
 
-/**
- * The form that Ansible finds: it tries YAML where the name ends in `.yml`, `.yaml` or `.json` or has no ending, and INI where that is none. What the first line with content
- * looks like decides.
- */
+/** As Ansible decides: YAML if the name allows it (`.yml`, `.yaml`, `.json`, no ending) and the content looks so. */
 export function inventoryForm({ path, text }: { readonly path: string; readonly text: string }): InventoryForm {
   const isNamedYaml = /\.(?:ya?ml|json)$/.test(path);
   if (!isNamedYaml && /\.[^./]*$/.test(path)) return "ini";

@@ -45,7 +45,7 @@ function cutPattern(before: string, pattern: string, gone: (name: string) => boo
   });
 }
 
-/** Consecutive values that stay, together; every value that is cut, alone. */
+/** Groups consecutive values that stay; each value that is cut is a group of its own. */
 function runsOf(values: readonly string[], isCut: (value: string) => boolean): string[][] {
   const runs: string[][] = [];
   let open = false;
@@ -66,16 +66,16 @@ function writeRange(run: readonly string[], step: number): string {
 
 function firstRange(pattern: string): Range | undefined {
   if (!/[[\]]/.test(pattern)) return undefined;
-  const found = /^([^[\]]*)\[([^[\]]*)\](.*)$/.exec(pattern);
-  if (!found) throw new RangeError(`${pattern} has a bracket without its partner`);
-  const [, head = "", inside = "", tail = ""] = found;
+  const match = /^([^[\]]*)\[([^[\]]*)\](.*)$/.exec(pattern);
+  if (!match) throw new RangeError(`${pattern} has a bracket without its partner`);
+  const [, head = "", inside = "", tail = ""] = match;
   return { head, tail, ...rangeValues(inside, pattern) };
 }
 
 function rangeValues(inside: string, pattern: string): { values: string[]; step: number } {
-  const found = /^(\d*|[a-zA-Z]):(\d+|[a-zA-Z])(?::(\d+))?$/.exec(inside);
-  if (!found) throw new RangeError(`${pattern} has a range that is not begin:end or begin:end:step`);
-  const [, begin = "", end = "", stepText = "1"] = found;
+  const match = /^(\d*|[a-zA-Z]):(\d+|[a-zA-Z])(?::(\d+))?$/.exec(inside);
+  if (!match) throw new RangeError(`${pattern} has a range that is not begin:end or begin:end:step`);
+  const [, begin = "", end = "", stepText = "1"] = match;
   const step = Number(stepText);
   const from = begin === "" ? "0" : begin;
   const values = /\d/.test(from) ? numbers(from, end, step) : letters(from, end, step);

@@ -115,10 +115,10 @@ function inOrder({ children, known, declared }: Inventory, earlier: GroupGraph["
 }
 
 function ancestorsOf(parents: GroupGraph["parents"], lines: ReadonlyMap<string, number>): Map<string, Set<string>> {
-  const found = new Map<string, Set<string>>();
+  const ancestors = new Map<string, Set<string>>();
   const path = new Set<string>();
   const visit = (group: string): Set<string> => {
-    const known = found.get(group);
+    const known = ancestors.get(group);
     if (known) return known;
     if (path.has(group))
       throw new Refusal(
@@ -129,11 +129,11 @@ function ancestorsOf(parents: GroupGraph["parents"], lines: ReadonlyMap<string, 
     path.add(group);
     const all = new Set([group, ...(parents.get(group) ?? []).flatMap((parent) => [...visit(parent)])]);
     path.delete(group);
-    found.set(group, all);
+    ancestors.set(group, all);
     return all;
   };
   for (const group of parents.keys()) visit(group);
-  return found;
+  return ancestors;
 }
 
 function depthsOf(parents: GroupGraph["parents"]): Map<string, number> {
@@ -154,7 +154,7 @@ interface OwnVariables {
   readonly groups: ReadonlyMap<string, Map<string, VariableValue>>;
 }
 
-/** What is set on hosts and groups themselves. A host's line sets a group's variables when a group of that name is known. */
+/** Variables set directly on hosts and groups. A host's line sets a group's, if a group of that name is known. */
 function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): OwnVariables {
   const hosts = new Map<string, Variables>();
   const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));
@@ -204,7 +204,9 @@ function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): Di
     if (!groups.includes(group)) groups.push(group);
   }
   const real = new Set(
-    [...above].flatMap(([group, all]) => ([...all].some((one) => one !== "all" && one !== "ungrouped") ? [group] : [])),
+    [...above].flatMap(([group, all]) =>
+      [...all].some((ancestor) => ancestor !== "all" && ancestor !== "ungrouped") ? [group] : [],
+    ),
   );
   for (const [name, groups] of ofHost) {
     if (groups.some((group) => real.has(group))) {
@@ -245,11 +247,11 @@ function resolveGroup(
   variables: ReadonlyMap<string, VariableValue> = NONE,
 ): ResolvedGroup {
   const order = [name];
-  const seen = new Set(order);
+  const visited = new Set(order);
   for (const each of order)
     for (const child of children.get(each) ?? []) {
-      if (!seen.has(child)) order.push(child);
-      seen.add(child);
+      if (!visited.has(child)) order.push(child);
+      visited.add(child);
     }
   return {
     hosts: [...new Set(order.flatMap((each) => direct.get(each) ?? []))],
@@ -262,14 +264,14 @@ function resolveGroup(
 
 function priorityOf(group: string, value: VariableValue | undefined): number {
   if (value === undefined) return 1;
-  const found = /^\s*(["']?)([+-]?\d+)\1\s*(?:#.*)?$/.exec(value.text)?.[2];
-  if (found === undefined)
+  const digits = /^\s*(["']?)([+-]?\d+)\1\s*(?:#.*)?$/.exec(value.text)?.[2];
+  if (digits === undefined)
     throw new Refusal(
       "group-priority",
       `${PRIORITY} of the inventory's group ${group} is no number; mend it, then try again`,
       { about: group },
     );
-  return Number(found);
+  return Number(digits);
 }
 
 function inheritFromGroups(

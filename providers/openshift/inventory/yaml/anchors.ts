@@ -33,13 +33,13 @@ export function handOnAnchors(file: YamlInventory, pair: HostPair, leaving: read
 /** In the order of the file. */
 function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly HostPair[]): Alias[] {
   const going = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
-  const found: Alias[] = [];
+  const aliases: Alias[] = [];
   visit(document, {
     Alias: (_, alias) => {
-      if (names.includes(alias.source) && !going.has(alias)) found.push(alias);
+      if (names.includes(alias.source) && !going.has(alias)) aliases.push(alias);
     },
   });
-  return found.sort((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
+  return aliases.sort((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
 }
 
 function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode, alias: Alias): Splice[] {
@@ -73,7 +73,7 @@ function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode,
   ];
 }
 
-/** A line further in or out; undefined when it is not that far in. */
+/** Changes a line's indentation; undefined if it has too little to lose. */
 function shiftIndent(line: string, by: number): string | undefined {
   if (line.trim() === "") return line;
   if (by >= 0) return " ".repeat(by) + line;

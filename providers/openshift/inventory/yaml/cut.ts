@@ -51,7 +51,7 @@ export function cutPair(
   return [{ from: place.from, to: place.to, text: joinPairs(text, place, rest.map(as)) }];
 }
 
-/** `hosts: m[1:3]`, without a mapping: what is left of it, as one where it takes several words. */
+/** Cuts from `hosts: m[1:3]`, which has no mapping; the rest becomes a mapping if it needs several patterns. */
 function cutOnlyHost({ pattern, start, lastContent, line }: HostPair, names: ReadonlySet<string>): Splice {
   if (lastContent === start)
     return refuseLine(
@@ -60,10 +60,10 @@ function cutOnlyHost({ pattern, start, lastContent, line }: HostPair, names: Rea
       "gives the host through an alias, without a mapping",
       "write `hosts:` with the host below it",
     );
-  const rest = patternsWithout(pattern, (name) => names.has(name)).map((one) =>
-    /[[\]:]/.test(one) ? JSON.stringify(one) : one,
+  const rest = patternsWithout(pattern, (name) => names.has(name)).map((piece) =>
+    /[[\]:]/.test(piece) ? JSON.stringify(piece) : piece,
   );
-  const text = rest.length === 1 ? rest.join() : `{${rest.map((one) => `${one}: {}`).join(", ")}}`;
+  const text = rest.length === 1 ? rest.join() : `{${rest.map((piece) => `${piece}: {}`).join(", ")}}`;
   return { from: start, to: lastContent, text };
 }
 
@@ -112,13 +112,13 @@ export function removePair(text: string, { from, to, flow }: PairPlace): Splice[
   const start = lineStart(text, from);
   const tail = /^[ \t]*(?:#[^\r\n]*)?(\r?\n|$)/.exec(text.slice(end, lineEnd(text, end)));
   const isAlone = text.slice(start, from).trim() === "" && tail !== null && start > 0;
-  const own = isAlone
+  const removal = isAlone
     ? { from: start, to: end + tail[0].length, text: "" }
     : { from, to: end + (behind === undefined ? 0 : (/^[ \t]*/.exec(text.slice(end))?.[0].length ?? 0)), text: "" };
-  if (behind !== undefined) return [own];
+  if (behind !== undefined) return [removal];
   const comma = commaBefore(text, from);
-  if (comma === undefined) return [own];
-  return isAlone ? [{ from: comma, to: comma + 1, text: "" }, own] : [{ ...own, from: comma }];
+  if (comma === undefined) return [removal];
+  return isAlone ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
 }
 
 /** The comma in front of a pair, over spaces and lines of comment. */

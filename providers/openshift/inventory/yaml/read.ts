@@ -28,7 +28,7 @@ export interface HostPair extends HostPattern {
   readonly line: number;
   readonly when: number;
   readonly variables: Variables;
-  /** Offsets of the key, quotes included, and behind the last character of the pair that is neither space nor comment. */
+  /** Offsets: the key's start, quotes included, and the end of the pair without trailing space or comment. */
   readonly start: number;
   readonly lastContent: number;
   /** Where the pattern stands as it reads; undefined when the key has escapes or is `hosts: name`. */
@@ -64,7 +64,7 @@ interface YamlReading {
 export function readYamlPairs(text: string): YamlInventory {
   if (text.startsWith("$ANSIBLE_VAULT"))
     refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
-  // Ansible takes it for the end of a line, and the library here does not: behind a comment all would be gone
+  // a lone CR ends a line for Ansible but not for this library, so a comment would swallow the rest
   const lone = /\r(?!\n)/.exec(text);
   if (lone !== null)
     refuseLine(
@@ -129,10 +129,10 @@ function readHosts(reading: YamlReading, group: string, node: unknown, at: numbe
   for (const { name, value, line, written } of readNames(reading, node, at, `hosts of ${group}`)) {
     const key = written?.key ?? resolveAlias(document, node);
     const start = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
-    const found = readPairPattern(name, line);
+    const parsed = readPairPattern(name, line);
     const quotes = text.startsWith(name, start) ? 0 : text.startsWith(name, start + 1) ? 1 : undefined;
     reading.pairs.push({
-      ...found,
+      ...parsed,
       group,
       line,
       when: reading.count++,
@@ -144,7 +144,7 @@ function readHosts(reading: YamlReading, group: string, node: unknown, at: numbe
         : key === node && isScalar(key)
           ? (key.range?.[1] ?? 0)
           : start,
-      patternAt: written && quotes !== undefined ? start + quotes + found.at : undefined,
+      patternAt: written && quotes !== undefined ? start + quotes + parsed.at : undefined,
       written,
     });
   }

@@ -27,12 +27,12 @@ export function restoreToYaml(
     return proveReturn(undoRemoval(text, former, missing), missing);
   } catch (error) {
     if (!(error instanceof Refusal) || missing.every(({ rest }) => rest.length === 0)) throw error;
-    const own = unlessRefused(() => {
+    const apart = unlessRefused(() => {
       const apart = readYamlPairs(writeHostApart(former, missing));
       return proveReturn(undoRemoval(text, apart, findMissingPairs(now, apart, names)), missing);
     });
-    if (own === undefined) throw error;
-    return own;
+    if (apart === undefined) throw error;
+    return apart;
   }
 }
 
@@ -57,7 +57,7 @@ function findMissingPairs(now: YamlInventory, former: YamlInventory, all: Readon
 
 /** Through an alias one pair is in several groups. */
 const byPlace = (missing: readonly MissingPair[]): MissingPair[] => [
-  ...new Map(missing.map((one) => [one.pair.start, one])).values(),
+  ...new Map(missing.map((entry) => [entry.pair.start, entry])).values(),
 ];
 
 function undoRemoval(text: string, former: YamlInventory, missing: readonly MissingPair[]): string {
@@ -82,11 +82,11 @@ interface AlignedTexts {
   readonly then: readonly PlacedLine[];
 }
 
-function insertionOf(hunk: Hunk, so: AlignedTexts): Insertion {
+function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
   const { rest, at, lines } = hunk;
-  if (rest.length === 0) return { at: placeFor(hunk, so), replaced: 0, lines };
-  const first = so.aligned[at];
-  if (first !== undefined && rest.every(({ body }, n) => so.lines[first + n]?.body === body))
+  if (rest.length === 0) return { at: placeFor(hunk, texts), replaced: 0, lines };
+  const first = texts.aligned[at];
+  if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { at: first, replaced: rest.length, lines };
   throw new Refusal(
     "no-way-back",
@@ -99,18 +99,18 @@ const shown = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() 
 
 /** Behind the nearest host above that both files have in that mapping, else in front of the nearest below, else behind the last one. */
 function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTexts): number {
-  const own = then[from];
-  if (own === undefined) return lines.length;
+  const first = then[from];
+  if (first === undefined) return lines.length;
   const [left, right] = [aligned[at - 1], aligned[at]];
   const isSame = (n: number, now = aligned[n]): boolean => now !== undefined && lines[now]?.indent === base[n]?.indent;
   if (left !== undefined && right === left + 1 && isSame(at - 1) && isSame(at)) return right;
-  const isWithin = ({ path }: PlacedLine): boolean => path === own.path || path.startsWith(`${own.path}\0`);
+  const isWithin = ({ path }: PlacedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
   const known = base
     .map((line, n) => ({ line, n, now: aligned[n] }))
-    .filter((one): one is { line: PlacedLine; n: number; now: number } => one.now !== undefined);
+    .filter((entry): entry is { line: PlacedLine; n: number; now: number } => entry.now !== undefined);
   const above = known.findLast(({ line, n }) => n < at && isWithin(line));
-  const below = known.find(({ line, n }) => n >= at && line.path === own.path && line.indent === own.indent);
-  const header = known.find(({ line }) => line.owns === own.path);
+  const below = known.find(({ line, n }) => n >= at && line.path === first.path && line.indent === first.indent);
+  const header = known.find(({ line }) => line.owns === first.path);
   const near = above ?? below ?? header;
   if (near === undefined)
     throw new Refusal(
@@ -118,14 +118,14 @@ function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTex
       `the mapping of line ${from + 1} of the former file is no longer there, so it has no place`,
     );
   const isIndented =
-    (near === header ? near.line.indent < own.indent : true) && lines[near.now]?.indent === near.line.indent;
+    (near === header ? near.line.indent < first.indent : true) && lines[near.now]?.indent === near.line.indent;
   if (!isIndented)
     throw new Refusal(
       "no-way-back",
       `the mapping of line ${from + 1} of the former file is now indented otherwise, so it has no place`,
     );
   if (near === below) return near.now;
-  return endOfBlock(lines, near.now, own.indent - (near === header ? 1 : 0));
+  return endOfBlock(lines, near.now, first.indent - (near === header ? 1 : 0));
 }
 
 /** The index behind the lines below `from` that are indented more than `indent`. */
@@ -150,8 +150,8 @@ function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]):
       const { patternAt, pattern } = pair;
       const place = placeOfPair(former, pair);
       const all = [
-        ...rest.map((one) => ({ one, first: expandPattern(one)[0] ?? one })),
-        ...[...names].map((one) => ({ one, first: one })),
+        ...rest.map((word) => ({ one: word, first: expandPattern(word)[0] ?? word })),
+        ...[...names].map((word) => ({ one: word, first: word })),
       ];
       const order = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
       const as = (other: string): string => pairWithPattern(text, place, { pattern, patternAt }, other);
@@ -175,8 +175,8 @@ function proveReturn(text: string, missing: readonly MissingPair[]): { text: str
   const { pairs } = readRestoredText(text);
   const restored = missing.flatMap(({ pair: { group, variables, port }, names }) =>
     [...names].map((name) => {
-      const there = pairs.filter((one) => one.group === group && one.names.includes(name));
-      const same = there.find((one) => one.port === port && differentKey(variables, one.variables) === undefined);
+      const there = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
+      const same = there.find((pair) => pair.port === port && differentKey(variables, pair.variables) === undefined);
       if (same !== undefined) return { group, line: same.line };
       const key = differentKey(variables, there[0]?.variables ?? new Map());
       throw new Refusal(
@@ -200,7 +200,7 @@ function readRestoredText(text: string): YamlInventory {
   }
 }
 
-/** Pure: the lines of a YAML inventory, each with the keys above it by indentation: enough to find it in another version of the file. */
+/** A line with the keys above it, which is enough to find it in another version of the file. */
 export interface PlacedLine {
   readonly body: string;
   /** Of a blank line, -1. */
@@ -209,7 +209,7 @@ export interface PlacedLine {
   readonly path: string;
   /** The path of what is below it; undefined where it has no key. */
   readonly owns: string | undefined;
-  /** Equal for lines that stand for each other: a pair keeps its place when its value, or the comment behind it, was changed. */
+  /** Equal for corresponding lines, even if the value or the comment has changed. */
   readonly key: string;
 }
 
@@ -223,8 +223,8 @@ export function placeLines(text: string): PlacedLine[] {
     const key = double ?? single ?? plain;
     if (key !== undefined) while ((open.at(-1)?.indent ?? -1) >= indent) open.pop();
     const path = open
-      .filter((one) => indent < 0 || one.indent < indent)
-      .map((one) => one.key)
+      .filter((parent) => indent < 0 || parent.indent < indent)
+      .map((parent) => parent.key)
       .join("\0");
     if (key === undefined) return { body, indent, path, owns: undefined, key: `${path}\0\0${body.trim()}` };
     open.push({ indent, key });
@@ -258,7 +258,11 @@ export function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
   }
   let shift = 0;
   return ranges.map((range) => {
-    const moved = range.splices.map((one) => ({ ...one, from: one.from - range.from, to: one.to - range.from }));
+    const moved = range.splices.map((splice) => ({
+      ...splice,
+      from: splice.from - range.from,
+      to: splice.to - range.from,
+    }));
     const lines = splitLines(text.slice(range.from, range.to));
     const rest = splitLines(applySplices(text.slice(range.from, range.to), moved));
     const from = splitLines(text.slice(0, range.from)).length;

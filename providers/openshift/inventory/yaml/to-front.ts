@@ -9,9 +9,9 @@ import { lineStart, type Splice, applySplices } from "./splice.ts";
 /** @throws Refusal naming the line that cannot be split or moved */
 export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront): string {
   const { text, pairs } = file;
-  const own = pairs.filter((pair) => pair.group === owner);
-  const [first] = own;
-  const from = own.find(({ names }) => names.includes(name));
+  const groupPairs = pairs.filter((pair) => pair.group === owner);
+  const [first] = groupPairs;
+  const from = groupPairs.find(({ names }) => names.includes(name));
   if (!first || !from) return text;
   if (first.written?.map !== from.written?.map)
     refuseLine(

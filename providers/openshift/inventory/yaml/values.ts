@@ -1,4 +1,4 @@
-/** Pure: nodes of a YAML inventory as PyYAML, which Ansible reads with, takes them: `<<` merged, values spelt on one line. */
+/** YAML nodes as Ansible's PyYAML reads them: `<<` merged, values spelt on one line. */
 import {
   type Document,
   isAlias,
@@ -25,7 +25,7 @@ export interface MappingPair {
 /** @throws SyntaxError for what PyYAML does not take; the caller knows the line */
 export function pairsOfMapping(document: Document, map: YAMLMap, path: readonly YAMLMap[] = []): MappingPair[] {
   if (path.includes(map)) throw new SyntaxError("an alias of itself");
-  const own: MappingPair[] = [];
+  const direct: MappingPair[] = [];
   // the library would compare every key with every other
   const there = new Set<unknown>();
   const merged: MappingPair[] = [];
@@ -34,12 +34,12 @@ export function pairsOfMapping(document: Document, map: YAMLMap, path: readonly 
     if (!isScalar(key)) throw new SyntaxError("a key that is no plain name");
     if (isMergeKey(key)) merged.push(...mergedOf(document, value, [...path, map]));
     else if (there.size === there.add(key.value).size) throw new SyntaxError(`the key ${String(key.value)} twice`);
-    else own.push({ key, value: isNode(value) ? value : undefined, pair, map });
+    else direct.push({ key, value: isNode(value) ? value : undefined, pair, map });
   }
   // the first place and the last value count
   return merged.length === 0
-    ? own
-    : [...new Map([...merged, ...own].map((one) => [String(one.key.value), one])).values()];
+    ? direct
+    : [...new Map([...merged, ...direct].map((entry) => [String(entry.key.value), entry])).values()];
 }
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";

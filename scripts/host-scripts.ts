@@ -18,6 +18,7 @@ import { surveyScript } from "../providers/openshift/etcd/member-survey.ts";
 import { setAsideScript } from "../providers/openshift/etcd/shell.ts";
 import { balancerProbe } from "../providers/openshift/haproxy/probe.ts";
 import { drainScript, proofScript, reloadScript, tellScript } from "../providers/openshift/haproxy/scripts.ts";
+import { identityProbe } from "../providers/openshift/host/probe.ts";
 import { ansibleCheckScript } from "../providers/openshift/inventory/ansible-check.ts";
 import { inventoryProbe, keptCopiesProbe } from "../providers/openshift/inventory/facts.ts";
 import { commitScript, gitProbe } from "../providers/openshift/inventory/git.ts";
@@ -49,7 +50,7 @@ const server = { section: "backend api", server: "master0" };
 
 /** By the names of the functions that compose them. */
 export const hostScripts = (): Record<string, string> => ({
-  askScript: ansibleCheckScript([{ path: file.path, before: Buffer.from("a"), after: Buffer.from("b") }]),
+  ansibleCheckScript: ansibleCheckScript([{ path: file.path, before: Buffer.from("a"), after: Buffer.from("b") }]),
   balancerProbe: balancerProbe({
     config: "/etc/haproxy/haproxy.cfg",
     service: "haproxy",
@@ -59,7 +60,7 @@ export const hostScripts = (): Record<string, string> => ({
   }),
   budgetProbe: budgetProbe([sampleHost], true),
   surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
-  clearLock: clearLockScript("a line", [{ pid: 7, start: "8" }]),
+  clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
   clusterProbe: clusterProbe([sampleHost]),
   clusterLeftoversScript: clusterLeftoversScript(sampleWords),
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
@@ -77,16 +78,17 @@ export const hostScripts = (): Record<string, string> => ({
     still: 20,
   }),
   evictScript: evictScript(sampleHost, ["--force"], 300),
-  formerProbe: keptCopiesProbe({ texts: new InventoryTexts([sampleKeptFile]) }),
+  keptCopiesProbe: keptCopiesProbe({ texts: new InventoryTexts([sampleKeptFile]) }),
   gitProbe: gitProbe([file.path], "/root"),
   hashedFilesScript: hashedFilesScript(credentialTable(sampleHost, "/backup")),
+  identityProbe,
   inventoryProbe: inventoryProbe(file.path, sampleHost),
   journalScript: journalScript(["a line"], "mark"),
   keptProbe: keptProbe(["/etc/haproxy/haproxy.cfg"]),
   lastWordsScript,
   leasesProbe: leasesProbe(),
-  lookAtLock: lookAtLockScript,
-  lookForEtcd: etcdBinariesScript,
+  lookAtLockScript,
+  etcdBinariesScript,
   lookScript: lookScript(""),
   masterProbe: masterProbe({ address: "192.0.2.1", backupDirectory: "/backup" }),
   nodeProbe: nodeProbe(),
@@ -126,7 +128,7 @@ export const hostScripts = (): Record<string, string> => ({
     validation: "true",
     remove: ["/etc/a.before-110000-abcdef"],
   }),
-  restartAlone: restartAloneScript(["docker.service"]),
+  restartAloneScript: restartAloneScript(["docker.service"]),
   sealScript: sealScript({
     place: backupPlace("master", sampleHost, sampleRun),
     keep: 7,
@@ -139,11 +141,11 @@ export const hostScripts = (): Record<string, string> => ({
     run: sampleRun.run,
   }),
   streamScript: streamScript(backupPlace("master", sampleHost, sampleRun), "tar.gz"),
-  leftoversScript: hostLeftoversScript(sampleWords),
+  hostLeftoversScript: hostLeftoversScript(sampleWords),
   clearUpScript: clearUpScript({ root: "", folder: "/backup/master-3", run: sampleRun.run }),
   takeEtcdAuthority: takeEtcdAuthority({ ...delivered, folder: "/etc/etcd" }),
   takeFolder: takeFolder({ ...delivered, folder: "/etc/origin", name: "logging" }),
-  takeLock: takeLockScript("an owner"),
+  takeLockScript: takeLockScript("an owner"),
   takeSerial: takeSerial({ ...delivered, folder: "/etc/origin/master" }),
   tellScript: tellScript("/run/haproxy.sock", ["show info"]),
   v2BackupScript: v2BackupScript(backupPlace("etcd-v2", sampleHost, sampleRun), { via: "host", run: sampleRun.run }),

@@ -75,7 +75,9 @@ test("README leads to every page", () => {
 test("every file of the repository that a page names is there", () => {
   const named = pages.flatMap((page) =>
     codeIn(proseOf(read(page)))
-      .filter((code) => /^(?:bench|components|docs|lab|providers|tests|tools)\/[\w./{},-]+$/.test(code))
+      .filter((code) =>
+        /^(?:bench|commands|components|docs|lab|providers|scripts|tests|tools)\/[\w./{},-]+$/.test(code),
+      )
       .map((path) => ({ page, path })),
   );
   assert.ok(named.length > 20, "paths are not found");
@@ -86,7 +88,7 @@ test("every file of the repository that a page names is there", () => {
 });
 
 test("every page that the program names is there", () => {
-  const sources = globSync(["{bench,components,lab,providers,tools}/**/*.ts", "Pulumi.prod.yaml"], {
+  const sources = globSync(["{bench,commands,components,lab,providers,scripts,tools}/**/*.ts", "Pulumi.prod.yaml"], {
     cwd: documentsRoot,
   });
   const named = sources.flatMap((source) =>

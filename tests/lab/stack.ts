@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type LabHosts, labHosts, everyHost, isMasterName, workFolder } from "../../lab/cluster.ts";
+import { type LabHosts, everyHost, isMasterName, labHosts, workFolder } from "../../lab/cluster.ts";
 import { containerName } from "../../lab/hosts.ts";
 import { labEnvironment, savedOptions, sshWords } from "../../lab/lab.ts";
 import { stackConfig } from "../../lab/stack.ts";
@@ -124,7 +124,7 @@ export class TestStack {
 
   /** A command of ours, as `npm run` starts it. */
   own(command: string, ...words: readonly string[]): Promise<PulumiRun> {
-    const script = ["--disable-warning=ExperimentalWarning", join(root, "tools", `${command}.ts`)];
+    const script = ["--disable-warning=ExperimentalWarning", join(root, "commands", `${command}.ts`)];
     return this.#spawned(process.execPath, [...script, ...words, "--config-file", this.config]);
   }
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { faultKinds, faultsFrom, phasesOf } from "../../providers/remote/fault-injection/faults.ts";
-import { FaultSchedule, stepFaults, faultPointIn, struckSteps } from "../grid/blows.ts";
+import { FaultSchedule, faultPointIn, stepFaults, struckSteps } from "../grid/blows.ts";
 import { duplicatesBetween } from "../grid/effects.ts";
-import { type WatchedRun, metFaultsIn } from "../grid/observed.ts";
 import { type FaultRecord, faultSummary, readFaultRecord, writeFaultRecord } from "../grid/fault-record.ts";
+import { type WatchedRun, metFaultsIn } from "../grid/observed.ts";
 
 describe("what comes next", () => {
   it("every kind in every phase that it has, once at each step; those that leave the step undone come first", () => {
@@ -167,7 +167,7 @@ const record: FaultRecord = {
 describe("the record of the faults", () => {
   it("is read back as it was written", () => assert.deepEqual(readFaultRecord(writeFaultRecord(record)), record));
   it("is refused when a part of it is missing", () => {
-    const { acknowledged: _, ...partial } = record;
+    const partial = { ...record, acknowledged: undefined };
     assert.throws(() => readFaultRecord(JSON.stringify(partial)), /acknowledged/);
   });
   it("is summed up, with what had to be done by hand left out of the times", () =>

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { suite, test } from "node:test";
-import { setupAnnouncement, leastCost, setupParts, withCommandToGoOn } from "../../tools/first-run.ts";
+import { leastCost, setupAnnouncement, setupParts, withCommandToGoOn } from "../../tools/first-run.ts";
 import { Failed, MissingRequirement } from "../../tools/needs.ts";
 
 suite("before", () => {
@@ -27,8 +27,8 @@ suite("after a failure", () => {
   const told = (env: Record<string, string | undefined>, ...words: string[]) => {
     const module = new URL("../../tools/first-run.ts", import.meta.url).href;
     const needs = new URL("../../tools/needs.ts", import.meta.url).href;
-    const program = `import { withWayOn } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(needs)};
-      console.log(withWayOn(new Failed("compiling a failed")).message)`;
+    const program = `import { withCommandToGoOn } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(needs)};
+      console.log(withCommandToGoOn(new Failed("compiling a failed")).message)`;
     const args = ["--disable-warning=ExperimentalWarning", "--input-type=module", "--eval", program, "--", ...words];
     return spawnSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, ...env } }).stdout;
   };

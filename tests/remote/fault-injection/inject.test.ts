@@ -232,10 +232,10 @@ describe("what kills, in a process of its own below one of the name `pulumi`", (
     const engine = file("pulumi");
     symlinkSync(process.execPath, engine);
     const provider = `
-      const { armFaults, atPoint } = await import(${JSON.stringify(new URL("../../../providers/remote/fault-injection/inject.ts", import.meta.url).href)});
+      const { armFaults, runWithFaults } = await import(${JSON.stringify(new URL("../../../providers/remote/fault-injection/inject.ts", import.meta.url).href)});
       const { thisMachine } = await import(${JSON.stringify(new URL("../../../providers/remote/machine/local-host.ts", import.meta.url).href)});
       armFaults(true);
-      await atPoint(${JSON.stringify(here)}, () => thisMachine.run("echo x >${file("written")}", { what: "writing", deadline: 60 }), async () => {});
+      await runWithFaults(${JSON.stringify(here)}, () => thisMachine.run("echo x >${file("written")}", { what: "writing", deadline: 60 }), async () => {});
       require("node:fs").writeFileSync(${JSON.stringify(file("outlived"))}, "");`;
     const parent = `
       const child = require("node:child_process").spawn(${JSON.stringify(process.execPath)}, ["--input-type=module", "-e", ${JSON.stringify(

@@ -1,4 +1,4 @@
-/** `up --approved`: an approved plan is done, or nothing. */
+/** `up --approved`: carries out exactly the approved plan, or nothing. */
 import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -39,8 +39,9 @@ export async function upApproved(
     const path = join(folder, "plan.json");
     const code = await run({ [approvedVariable]: document?.plan ?? approved, [planVariable]: path });
     if (code !== 0 && document !== undefined && existsSync(path)) {
-      const found = planDifferences(document, readPlanFile(path));
-      if (found.length > 0) console.error(`Against the approved plan:\n${found.map((one) => `  ${one}`).join("\n")}`);
+      const differences = planDifferences(document, readPlanFile(path));
+      if (differences.length > 0)
+        console.error(`Against the approved plan:\n${differences.map((line) => `  ${line}`).join("\n")}`);
     }
     return code;
   } finally {
@@ -48,7 +49,7 @@ export async function upApproved(
   }
 }
 
-/** Lines that are told. */
+/** The most differences that are shown. */
 const most = 20;
 
 export function planDifferences(approved: PlanDocument, now: PlanDocument): string[] {
@@ -76,5 +77,5 @@ const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
     ]),
   ]);
 
-/** Every write moves etcd's revision on: it is no difference, nor does it name another plan. */
+/** etcd's revision changes with every write, so it does not count as a difference. */
 const withoutRevision = (title: string): string => title.replace(/ at revision \d+ or later/, "");

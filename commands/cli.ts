@@ -42,7 +42,7 @@ const commands: Readonly<Record<string, Subcommand>> = {
     load: async () => (await import("./lock.ts")).lockCommand,
   },
 };
-/** Of pulumi's commands, those of every day. */
+/** The commands of pulumi that the help lists. */
 const everydayPulumi = {
   preview: "what a change of the configuration would do on every host",
   up: "do it",
@@ -91,9 +91,9 @@ await main(async () => {
     process.stdout.write(text());
     return 0;
   }
-  const own = Object.hasOwn(commands, verb) ? commands[verb] : undefined;
-  if (own === undefined) return (await import("./pulumi.ts")).pulumiCommand([verb, ...words]);
-  const run = await own.load();
+  const subcommand = Object.hasOwn(commands, verb) ? commands[verb] : undefined;
+  if (subcommand === undefined) return (await import("./pulumi.ts")).pulumiCommand([verb, ...words]);
+  const run = await subcommand.load();
   if (!words.includes("--help") && !words.includes("-h")) return run(words);
   try {
     // their refusals of a wrong word end with the usage

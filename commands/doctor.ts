@@ -38,30 +38,30 @@ export function doctorOptions(words: readonly string[]): DoctorOptions {
 }
 
 export async function doctorCommand(words: readonly string[]): Promise<number> {
-  const order = doctorOptions(words);
-  const found = await diagnose(order);
+  const options = doctorOptions(words);
+  const diagnosis = await diagnose(options);
   const text =
-    order.form === "json"
-      ? `${JSON.stringify(found, null, 2)}\n`
-      : (order.form === "html" ? diagnosisHtml : diagnosisText)(found);
-  if (order.output === undefined) process.stdout.write(text);
-  else writeFileSync(order.output, text);
-  return found.masters.some(({ answer }) => answer === "no") ? 1 : 0;
+    options.form === "json"
+      ? `${JSON.stringify(diagnosis, null, 2)}\n`
+      : (options.form === "html" ? diagnosisHtml : diagnosisText)(diagnosis);
+  if (options.output === undefined) process.stdout.write(text);
+  else writeFileSync(options.output, text);
+  return diagnosis.masters.some(({ answer }) => answer === "no") ? 1 : 0;
 }
 
-async function diagnose(order: DoctorOptions): Promise<Diagnosis> {
-  const settings = await settingsOfStack(order, process.env);
+async function diagnose(options: DoctorOptions): Promise<Diagnosis> {
+  const settings = await settingsOfStack(options, process.env);
   process.chdir(projectFolder());
   const session = new Session(settings);
   try {
     const secondsOf = await usualSeconds(session.archive);
     const looks = await Promise.all(
       Object.keys(settings.masters).map(async (name) => {
-        const asked = retirementOf(name, settings);
-        const seen = await withProgress(`looking whether ${name} could go`, () =>
-          session.look(asked, undefined, preflight.asks),
+        const retirement = retirementOf(name, settings);
+        const look = await withProgress(`looking whether ${name} could go`, () =>
+          session.look(retirement, undefined, preflight.asks),
         );
-        return { ...seen, answer: answerFor(name, seen.world, seen.change, secondsOf) };
+        return { ...look, answer: answerFor(name, look.world, look.change, secondsOf) };
       }),
     );
     const [first] = looks;

@@ -17,26 +17,26 @@ export interface RecordSources {
   readonly journals: JournalLines | undefined;
 }
 
-/** @param chosen told with the runs right before it that were for the same hosts and did not come to an end */
+/** The evidence of a run, with the unfinished runs for the same hosts right before it. */
 export function evidenceOf(
   { lines, runs, archive, journals }: RecordSources,
   chosen: RecordedRun,
   isAlive: (run: RecordedRun) => boolean,
 ): RunEvidence {
-  const told: [RecordedRun, ...RecordedRun[]] = [chosen];
+  const attempts: [RecordedRun, ...RecordedRun[]] = [chosen];
   for (const run of runs.slice(0, runs.indexOf(chosen)).toReversed()) {
     // how one from the journals ended is not known
     const isOver = run.end?.result === "done" || run.fromJournals === true;
     if (isOver || String(run.begin?.leaves) !== String(chosen.begin?.leaves)) break;
-    told.unshift(run);
+    attempts.unshift(run);
   }
-  const own = linesOfRuns(lines, told);
-  const inTranscript = told.filter(({ fromJournals }) => fromJournals === undefined);
+  const runLines = linesOfRuns(lines, attempts);
+  const inTranscript = attempts.filter(({ fromJournals }) => fromJournals === undefined);
   return {
-    runs: told,
+    runs: attempts,
     isAlive,
-    backups: told.flatMap(({ run }) => backupsOf(archive, run)),
-    digest: { sha256: createHash("sha256").update(own.join("\n")).digest("hex"), lines: own.length },
+    backups: attempts.flatMap(({ run }) => backupsOf(archive, run)),
+    digest: { sha256: createHash("sha256").update(runLines.join("\n")).digest("hex"), lines: runLines.length },
     proof: proveRecord(linesOfRuns(lines, inTranscript), journals),
   };
 }
@@ -49,7 +49,7 @@ const backupManifest = z.object({
   bytes: z.number(),
 });
 
-/** By the manifests beside them, whose names have the run's. */
+/** A run's backups, found by the run's id in the names of their manifests. */
 function backupsOf(archive: string, run: string): RunBackup[] {
   if (!existsSync(archive)) return [];
   const folders = readdirSync(archive).filter((name) => statSync(join(archive, name)).isDirectory());
@@ -58,8 +58,8 @@ function backupsOf(archive: string, run: string): RunBackup[] {
       .filter((name) => name.includes(run) && name.endsWith(".json"))
       .sort()
       .flatMap((name) => {
-        const found = backupManifest.safeParse(jsonIn(join(archive, folder, name)));
-        return found.success && found.data.run === run ? [found.data] : [];
+        const manifest = backupManifest.safeParse(jsonIn(join(archive, folder, name)));
+        return manifest.success && manifest.data.run === run ? [manifest.data] : [];
       }),
   );
 }

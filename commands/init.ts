@@ -1,4 +1,4 @@
-/** `openshift-masters init`: a project for the cluster of an Ansible inventory, with what its hosts say of themselves. Overwrites nothing. */
+/** `init`: writes a project for the cluster of an Ansible inventory, after asking its hosts. Overwrites nothing. */
 import { spawnSync } from "node:child_process";
 import { lookup } from "node:dns/promises";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -62,27 +62,27 @@ export function initOptions(words: readonly string[]): InitOptions {
 }
 
 export async function initCommand(words: readonly string[]): Promise<number> {
-  const order = initOptions(words);
-  const config = `Pulumi.${order.stack}.yaml`;
+  const options = initOptions(words);
+  const config = `Pulumi.${options.stack}.yaml`;
   if (existsSync(config)) throw new Refusal("usage", `${resolve(config)} is there already, and stays as it is`);
-  const inventories = await lookAtInventoryFile(order.inventory);
+  const inventories = await lookAtInventoryFile(options.inventory);
   const listed = hostsOfInventory(inventories);
   if (!listed.some(({ kind }) => kind === "masters"))
     throw new Refusal(
       "usage",
-      `${order.inventory} has no host in [masters]: name the cluster's inventory with --inventory`,
+      `${options.inventory} has no host in [masters]: name the cluster's inventory with --inventory`,
     );
-  const logIn = commonLogIn(listed[0]?.logIn ?? {}, order);
-  // what the command line names is for all
-  const said = {
-    ...(order.user !== undefined && { user: order.user }),
-    ...(order.user === "root" && { become: false }),
-    ...(order.key !== undefined && { privateKeyPath: order.key }),
+  const logIn = commonLogIn(listed[0]?.logIn ?? {}, options);
+  // options of the command line apply to all hosts
+  const overrides = {
+    ...(options.user !== undefined && { user: options.user }),
+    ...(options.user === "root" && { become: false }),
+    ...(options.key !== undefined && { privateKeyPath: options.key }),
   };
   const reached = await Promise.all(
     listed.map(async (host) => ({
       ...host,
-      logIn: logInDifferences({ ...host.logIn, ...said }, logIn),
+      logIn: logInDifferences({ ...host.logIn, ...overrides }, logIn),
       ssh: await resolveHost(host),
     })),
   );
@@ -90,7 +90,7 @@ export async function initCommand(words: readonly string[]): Promise<number> {
   const keys = await confirmedKeys(
     reached.map(({ name, ssh, logIn: { port = logIn.port } }) => ({ name, address: ssh, port })),
     existsSync(known) ? readFileSync(known, "utf8") : "",
-    order.yes,
+    options.yes,
   );
   const write = (name: string, text: string, mode = 0o644): void => {
     const isThere = existsSync(name);
@@ -107,11 +107,11 @@ export async function initCommand(words: readonly string[]): Promise<number> {
   write("Pulumi.yaml", projectText(backend));
   write("index.js", programText);
   write(".gitignore", ignoreText);
-  await makeStack(order.stack);
+  await makeStack(options.stack);
   const ssh = [...logIn.lines, ...(keys === undefined ? [] : ["knownHosts: ./known_hosts"])];
   // what pulumi has written there is the salt of the stack's secrets
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
-  writeFileSync(config, `${salt}${configText({ inventory: portable(order.inventory), ssh, hosts })}`);
+  writeFileSync(config, `${salt}${configText({ inventory: portable(options.inventory), ssh, hosts })}`);
   console.log(`${config}: written; read it, then: npx openshift-masters preview`);
   return 0;
 }
@@ -138,11 +138,11 @@ interface CommonLogIn {
 }
 
 /** As Ansible logs in to the first master; a key that nobody named is guessed. */
-function commonLogIn(first: AnsibleLogIn, order: InitOptions): CommonLogIn {
+function commonLogIn(first: AnsibleLogIn, options: InitOptions): CommonLogIn {
   const { port = 22 } = first;
-  const user = order.user ?? first.user ?? "root";
+  const user = options.user ?? first.user ?? "root";
   const become = (first.become ?? false) && user !== "root";
-  const named = order.key ?? first.privateKeyPath;
+  const named = options.key ?? first.privateKeyPath;
   const usual = ["id_ed25519", "id_ecdsa", "id_rsa"]
     .map((name) => join(homedir(), ".ssh", name))
     .find((path) => existsSync(path));
@@ -165,7 +165,7 @@ function commonLogIn(first: AnsibleLogIn, order: InitOptions): CommonLogIn {
   };
 }
 
-/** As it holds for others who work with the project: from its folder, or from their home. */
+/** A path that also works for colleagues: relative to the project, or to the home. */
 function portable(path: string): string {
   const from = (folder: string, as: string): string | undefined => {
     const way = relative(folder, path);
@@ -174,7 +174,7 @@ function portable(path: string): string {
   return from(process.cwd(), ".") ?? from(homedir(), "~") ?? path;
 }
 
-/** An address; the name itself where nobody knows one. */
+/** @throws Refusal for a name that does not resolve */
 async function resolveHost({ reached, name }: InventoryHost): Promise<string> {
   if (isIpLiteral(reached)) return reached;
   try {
@@ -205,21 +205,21 @@ async function lookAtAddresses(
   const connections = new Connections({ user, port, become, agent, knownHosts, ...key });
   const looking = { deadline: 30, limit: 2 ** 22 };
   try {
-    const asked = await Promise.all(
+    const hosts = await Promise.all(
       reached.map(async (host): Promise<AskedHost & { readonly guess?: string }> => {
         const target = connections.host({ name: host.name, address: host.ssh, logIn: host.logIn });
         const read = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
-        const found = await askHost(target, "hostname -I", { what: "asking for its addresses", ...looking }, read);
-        return isReachable(found)
-          ? { ...host, ...found }
-          : { ...host, addresses: [], guess: `could not be asked: ${found.unreachable}` };
+        const answer = await askHost(target, "hostname -I", { what: "asking for its addresses", ...looking }, read);
+        return isReachable(answer)
+          ? { ...host, ...answer }
+          : { ...host, addresses: [], guess: `could not be asked: ${answer.unreachable}` };
       }),
     );
-    const nodes = await askForNodes(asked, connections);
-    const masters = asked.filter(({ kind }) => kind === "masters");
+    const nodes = await askForNodes(hosts, connections);
+    const masters = hosts.filter(({ kind }) => kind === "masters");
     const near = masters[0] && clusterAddress(masters[0], nodes, undefined);
     const lines = (kind: InventoryGroup) =>
-      asked
+      hosts
         .filter((host) => host.kind === kind)
         .map((host) => ({
           name: host.name,
@@ -234,13 +234,13 @@ async function lookAtAddresses(
   }
 }
 
-async function askForNodes(asked: readonly AskedHost[], connections: Connections): Promise<readonly ClusterNode[]> {
-  for (const { name, ssh, logIn } of asked.filter(
+async function askForNodes(hosts: readonly AskedHost[], connections: Connections): Promise<readonly ClusterNode[]> {
+  for (const { name, ssh, logIn } of hosts.filter(
     ({ kind, addresses }) => kind === "masters" && addresses.length > 0,
   )) {
     const target = connections.host({ name, address: ssh, logIn });
-    const o = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
-    const cluster = await askHost(target, clusterProbe([]), o, clusterFacts);
+    const options = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
+    const cluster = await askHost(target, clusterProbe([]), options, clusterFacts);
     if (isReachable(cluster) && cluster.nodes.length > 0) return cluster.nodes;
   }
   return [];

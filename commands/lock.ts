@@ -1,4 +1,4 @@
-/** `npm run lock -- show | clear`: who holds the lock on each declared master; and the lock of an owner who is proved to be gone, cleared. */
+/** `lock show | clear`: shows who holds the lock on each master, and clears it if its owner is proved gone. */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ownLogInOf } from "../providers/change/log-ins.ts";
@@ -37,15 +37,15 @@ export function lockOptions(words: readonly string[]): LockOptions {
 }
 
 export async function lockCommand(words: readonly string[]): Promise<number> {
-  const order = lockOptions(words);
-  const settings = await settingsOfStack(order, process.env);
+  const options = lockOptions(words);
+  const settings = await settingsOfStack(options, process.env);
   const connections = new Connections(settings.ssh);
   const hosts = Object.entries(settings.masters).map(([name, { address }]) =>
     connections.host({ name, address, logIn: ownLogInOf(settings, name) }),
   );
   try {
     const good = await Promise.all(
-      hosts.map(async (host) => printReport(host, await (order.verb === "show" ? showLockOf : clearLockOf)(host))),
+      hosts.map(async (host) => printReport(host, await (options.verb === "show" ? showLockOf : clearLockOf)(host))),
     );
     return good.every(Boolean) ? 0 : 1;
   } finally {
@@ -53,7 +53,7 @@ export async function lockCommand(words: readonly string[]): Promise<number> {
   }
 }
 
-/** What is told of a host; `good` = as it was asked for. */
+/** The lines for one host; `good`: the command succeeded there. */
 interface LockReport {
   readonly good: boolean;
   readonly lines: readonly string[];

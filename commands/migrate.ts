@@ -1,4 +1,4 @@
-/** A stack that a checkout has made goes on from the installed package: the texts in its state that load the program are replaced. */
+/** `migrate`: makes the state of a checkout's stack load the installed package instead. */
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";

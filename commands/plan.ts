@@ -21,7 +21,7 @@ const usage = `usage: openshift-masters plan [--html | --markdown | --json | --s
 interface PlanOptions {
   readonly form: "html" | "markdown" | "json" | "schema";
   readonly output: string | undefined;
-  /** For pulumi: whose plan. */
+  /** The options of pulumi that choose the stack. */
   readonly stack: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export function planOptions(words: readonly string[]): PlanOptions {
   };
   try {
     const { values } = parseArgs({ args: [...words], options });
-    const forms = (["html", "markdown", "json", "schema"] as const).filter((one) => values[one]);
+    const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
     if (forms.length > 1) throw new Error("one form at a time");
     const stack = (["stack", "config-file"] as const).flatMap((name) => {
       const value = values[name];
@@ -74,7 +74,7 @@ async function previewPlan(stack: readonly string[]): Promise<PlanDocument> {
   try {
     const path = join(folder, "plan.json");
     const { program, env } = await pulumiProgram();
-    const said = await withProgress("planning", async () => {
+    const failure = await withProgress("planning", async () => {
       const child = spawn(program, ["preview", "--non-interactive", "--suppress-outputs", ...stack], {
         cwd: projectFolder(),
         env: { ...env, [planVariable]: path },
@@ -88,8 +88,8 @@ async function previewPlan(stack: readonly string[]): Promise<PlanDocument> {
       );
       return code === 0 ? undefined : text.trim();
     });
-    if (said !== undefined || !existsSync(path))
-      throw new Refusal("change-refused", said ?? "pulumi's preview has left no plan");
+    if (failure !== undefined || !existsSync(path))
+      throw new Refusal("change-refused", failure ?? "pulumi's preview has left no plan");
     return readPlanFile(path);
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -23,14 +23,11 @@ export function stackWords(words: readonly string[]): string[] {
   return at < 0 ? [] : ["--stack", words[at + 1] ?? ""];
 }
 
-/** Without the program a refresh asks with the connection of the last update: no changed key or address could be tried with it. */
+/** Without `--run-program`, a refresh uses the last update's SSH settings and ignores a changed key or address. */
 const runsProgram = (words: readonly string[], verb: string): string[] =>
   verb === "refresh" && !hasOption(words, "--run-program") ? ["--run-program"] : [];
 
-/**
- * The stack's outputs, hundreds of lines, would push the last page off the screen: `stack output` tells them. What the user says comes later and counts.
- * @param message for the history
- */
+/** Hides the stack's outputs, which would push the last page off the screen. The user's own options win. */
 export function readableWords(words: readonly string[], message?: string): string[] {
   const at = verbAt(words);
   const verb = words[at] ?? "";
@@ -41,10 +38,7 @@ export function readableWords(words: readonly string[], message?: string): strin
   return [...words.slice(0, at + 1), ...forPeople, ...runsProgram(words, verb), ...words.slice(at + 1)];
 }
 
-/**
- * What an update does, for `pulumi stack history`.
- * @param before masters of the last update; undefined without one
- */
+/** The message of an update for `pulumi stack history`. `before`: the masters of the last update, if any. */
 export function messageFor(before: readonly string[] | undefined, now: readonly string[]): string {
   if (before === undefined) return `adopt ${now.length} ${now.length === 1 ? "master" : "masters"}`;
   const gone = before.filter((name) => !now.includes(name));

@@ -7,7 +7,7 @@ import { messageFor, readableWords, stackWords, wantsMessage } from "./pulumi-wo
 import { projectFolder } from "./project.ts";
 import { main } from "../tools/say.ts";
 
-/** Does not return, but where it cannot become pulumi: then with its exit status. */
+/** Replaces this process by pulumi; where that is not possible, runs it and returns its exit status. */
 export async function pulumiCommand(words: readonly string[]): Promise<number> {
   if (words.some((word) => word.startsWith("--approved"))) {
     const { readApprovedOption, upApproved } = await import("./approved.ts");
@@ -33,7 +33,7 @@ async function runInProject(words: readonly string[], more: Readonly<Record<stri
   return spawnPulumi(program, await preparedWords(words), { ...env, ...more });
 }
 
-/** An older Node starts it; a terminal tells both of its signals. */
+/** Runs pulumi as a child. A terminal signals both processes itself, so its signals are not passed on. */
 function spawnPulumi(program: string, words: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   const child = spawn(program, words, { stdio: "inherit", env });
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const)
@@ -54,7 +54,7 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
     JSON.parse(await askPulumi([...more, ...stackWords(words)]));
   const file = /--config-file[ =](\S+)/.exec(words.join(" "))?.[1];
   try {
-    const [before, found] = (await Promise.all([
+    const [before, masters] = (await Promise.all([
       ask("stack", "output", "--json"),
       ask(
         "config",
@@ -64,7 +64,7 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
         ...(file === undefined ? [] : ["--config-file", file]),
       ),
     ])) as [{ masters?: string[] }, { objectValue?: object }];
-    return found.objectValue && messageFor(before.masters, Object.keys(found.objectValue));
+    return masters.objectValue && messageFor(before.masters, Object.keys(masters.objectValue));
   } catch {
     return undefined;
   }

@@ -1,4 +1,4 @@
-/** `npm run record [-- <run>]`: the runs that changed something, or the steps and commands of one. Reads the transcript beside the backups. */
+/** `record [<run>]`: lists the runs that changed something, or the steps and commands of one of them. */
 import { statSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
@@ -72,40 +72,43 @@ export function recordOptions(words: readonly string[]): RecordOptions {
 }
 
 /** Where the transcript is; and the stack's settings, where they are needed. */
-async function archiveAndSettings(order: RecordOptions): Promise<{ archive: string; settings: Settings | undefined }> {
-  if (order.archive !== undefined && !order.journals) return { archive: resolve(order.archive), settings: undefined };
+async function archiveAndSettings(
+  options: RecordOptions,
+): Promise<{ archive: string; settings: Settings | undefined }> {
+  if (options.archive !== undefined && !options.journals)
+    return { archive: resolve(options.archive), settings: undefined };
   // the passphrase is for logging in
-  const environment = order.journals ? process.env : { [passphraseVariable]: "none" };
-  const settings = await settingsOfStack(order, environment);
-  const own = resolve(projectFolder(), expandHome(settings.backup.archive));
-  return { archive: order.archive === undefined ? own : resolve(order.archive), settings };
+  const environment = options.journals ? process.env : { [passphraseVariable]: "none" };
+  const settings = await settingsOfStack(options, environment);
+  const configured = resolve(projectFolder(), expandHome(settings.backup.archive));
+  return { archive: options.archive === undefined ? configured : resolve(options.archive), settings };
 }
 
-/** Its process is there, and as old as the run: a number is given again. */
+/** The run's process exists, and is not a later one with the same pid. */
 function isRunAlive({ begin }: RecordedRun): boolean {
   if (begin?.machine !== hostname()) return false;
   const since = statSync(`/proc/${begin.pid}`, { throwIfNoEntry: false })?.ctimeMs;
   return since !== undefined && since <= Date.parse(begin.at);
 }
 
-async function showRecord(order: RecordOptions): Promise<number> {
-  const { archive, settings } = await archiveAndSettings(order);
+async function showRecord(options: RecordOptions): Promise<number> {
+  const { archive, settings } = await archiveAndSettings(options);
   const path = transcriptIn(archive);
   const { lines, cut } = transcriptLines(path);
   const { runs, unread } = readRecord(lines);
-  const journals = settings && order.journals ? await readJournals(settings, order.run ?? "") : undefined;
+  const journals = settings && options.journals ? await readJournals(settings, options.run ?? "") : undefined;
   const others = journals && runsOnlyInJournals(runs, journals);
   const all = [...(others?.runs ?? []), ...runs];
   if (all.length === 0 && journals === undefined && unread === 0) {
     console.log(`there is no record yet: no run has changed anything (${path})`);
     return 0;
   }
-  const chosen = order.run === undefined ? undefined : findRun(all, order.run);
-  if (order.html) {
-    const found = { lines: [...(others?.lines ?? []), ...lines], runs: all, archive, journals };
-    return writeRunPage(found, chosen ?? runs.at(-1) ?? all.at(-1), order.output);
+  const chosen = options.run === undefined ? undefined : findRun(all, options.run);
+  if (options.html) {
+    const sources = { lines: [...(others?.lines ?? []), ...lines], runs: all, archive, journals };
+    return writeRunPage(sources, chosen ?? runs.at(-1) ?? all.at(-1), options.output);
   }
-  for (const line of chosen === undefined ? newestRuns(all, order) : linesOfRun(chosen, order)) console.log(line);
+  for (const line of chosen === undefined ? newestRuns(all, options) : linesOfRun(chosen, options)) console.log(line);
   if (unread > 0) console.log(`${unread} lines are cut short, or not ours`);
   if (cut) console.log(`only the last ${mostRead / 2 ** 20} MiB of ${path} were read`);
   const proof = proveRecord(chosen === undefined ? lines : linesOfRuns(lines, [chosen]), journals);
@@ -114,9 +117,9 @@ async function showRecord(order: RecordOptions): Promise<number> {
 }
 
 /** A run as a page for an auditor. */
-function writeRunPage(found: RecordSources, run: RecordedRun | undefined, output: string | undefined): number {
+function writeRunPage(sources: RecordSources, run: RecordedRun | undefined, output: string | undefined): number {
   if (run === undefined) throw new Refusal("usage", "there is no run in the record");
-  const evidence = evidenceOf(found, run, isRunAlive);
+  const evidence = evidenceOf(sources, run, isRunAlive);
   const text = recordHtml(evidence);
   if (output === undefined) process.stdout.write(text);
   else writeFileSync(output, text);
@@ -131,7 +134,7 @@ function newestRuns(runs: readonly RecordedRun[], { all }: RecordOptions): strin
 
 /** The newest run whose id is, or begins with, what was named. @throws Refusal when there is none */
 function findRun(runs: readonly RecordedRun[], name: string): RecordedRun {
-  const run = runs.findLast((one) => one.run.startsWith(name));
+  const run = runs.findLast((candidate) => candidate.run.startsWith(name));
   if (run !== undefined) return run;
   throw new Refusal("usage", `there is no run ${name} in the record; \`${ownCommand("record")}\` lists them`);
 }

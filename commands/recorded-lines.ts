@@ -54,11 +54,11 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
     await runConcurrently(hosts, atOnce, async ([name, address]) => {
       const host = connections.host({ name, address, logIn: ownLogInOf(settings, name) });
       const options = { what: "reading its journal", deadline: 120, limit: 2 * mostOfJournal };
-      const asked = await askHost(host, readJournalScript(run, mostOfJournal), options, (stdout) =>
+      const answer = await askHost(host, readJournalScript(run, mostOfJournal), options, (stdout) =>
         stdout.split("\n").filter(Boolean),
       );
-      if ("unreachable" in asked) silent[name] = asked.unreachable;
-      else lines[name] = asked;
+      if ("unreachable" in answer) silent[name] = answer.unreachable;
+      else lines[name] = answer;
     });
   } finally {
     await connections.close();
@@ -72,7 +72,7 @@ export function linesOfRuns(lines: readonly string[], runs: readonly RecordedRun
   return lines.filter((line) => ids.has(/"run":"([^"]*)"/.exec(line)?.[1] ?? ""));
 }
 
-/** Runs that the transcript does not know, and their lines, each once and in their order: each begins with its time. */
+/** Runs that only the journals have, with their lines; a line begins with its time, so sorting orders them. */
 export function runsOnlyInJournals(
   known: readonly RecordedRun[],
   journals: JournalLines,
@@ -116,7 +116,7 @@ export function proveRecord(lines: readonly string[], journals?: JournalLines): 
 }
 
 function sameInWords(same: number, { lines }: JournalLines): string {
-  const some = Object.values(lines).filter((told) => told.length > 0).length;
+  const some = Object.values(lines).filter((journal) => journal.length > 0).length;
   if (some === 0) return "no journal of a host has lines of it any more";
   const hosts = `the journals of ${some === 1 ? "1 host" : `${some} hosts`}`;
   return same === 0 ? `${hosts} alone have these lines` : `${same} lines in ${hosts} are the same in the record`;
@@ -127,6 +127,6 @@ const limitedList = (head: string, all: readonly string[]): string[] =>
     ? []
     : [
         `${head}:`,
-        ...all.slice(0, mostDifferences).map((one) => `  ${one}`),
+        ...all.slice(0, mostDifferences).map((item) => `  ${item}`),
         ...(all.length > mostDifferences ? [`  and ${all.length - mostDifferences} more`] : []),
       ];

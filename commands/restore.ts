@@ -1,4 +1,4 @@
-/** `npm run restore -- --host <h> --from <archive> [--files …]`: a master's files back from a backup. Lists first; asks on a terminal. */
+/** `restore`: puts a master's files back from a backup. It lists them first, and asks on a terminal. */
 import { randomBytes } from "node:crypto";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -69,21 +69,21 @@ export function restoreOptions(words: readonly string[]): RestoreOptions {
 }
 
 export async function restoreCommand(words: readonly string[]): Promise<number> {
-  const order = restoreOptions(words);
-  const settings = await settingsOfStack(order, process.env);
-  const address = order.address ?? (settings.masters[order.host] ?? settings.etcd.hosts[order.host])?.address;
+  const options = restoreOptions(words);
+  const settings = await settingsOfStack(options, process.env);
+  const address = options.address ?? (settings.masters[options.host] ?? settings.etcd.hosts[options.host])?.address;
   if (address === undefined)
     throw new Refusal(
       "usage",
-      `${order.host} is not among the masters and hosts of etcd of the stack's configuration: give its address with --address`,
+      `${options.host} is not among the masters and hosts of etcd of the stack's configuration: give its address with --address`,
     );
   const connections = new Connections(settings.ssh);
   try {
     return await restoreOnHost(
       connections,
-      connections.host({ name: order.host, address, logIn: ownLogInOf(settings, order.host) }),
+      connections.host({ name: options.host, address, logIn: ownLogInOf(settings, options.host) }),
       settings,
-      order,
+      options,
     );
   } finally {
     await connections.tellJournals();
@@ -95,24 +95,24 @@ async function restoreOnHost(
   connections: Connections,
   host: RemoteHost,
   settings: Settings,
-  order: RestoreOptions,
+  options: RestoreOptions,
 ): Promise<number> {
   const { identity, directory } = settings.backup;
   const opening = identity === undefined ? {} : { identityFile: expandHome(identity) };
-  const backup = await withProgress(`reading ${order.from}`, () =>
-    readBackup(order.from, { ...opening, sha256: order.sha256 }),
+  const backup = await withProgress(`reading ${options.from}`, () =>
+    readBackup(options.from, { ...opening, sha256: options.sha256 }),
   );
-  const choice = chooseEntries(backup.entries, order);
+  const choice = chooseEntries(backup.entries, options);
   const run = newRunId();
   const { machineId, seen } = await lookAtFiles(host, choice.chosen);
-  requireSameMachine(host, backup, machineId, order.otherMachine);
+  requireSameMachine(host, backup, machineId, options.otherMachine);
   const differences = compareFiles(choice.chosen, seen);
   showDifferences(backup, host, differences, choice.leftOut);
   const changes = differences.filter(({ state }) => state !== "same");
-  if (order.list) return 0;
+  if (options.list) return 0;
   if (
     changes.length > 0 &&
-    !order.yes &&
+    !options.yes &&
     process.stdin.isTTY &&
     !(await askToConfirm(`Put these ${changes.length} back on ${host.name}?`))
   )
@@ -124,7 +124,7 @@ async function restoreOnHost(
   connections.guardBy((decided) => lock.guard(decided));
   try {
     await record.begin({ leaves: [], stays: [host.name] });
-    const title = `put ${changes.length} files and folders back from ${order.from}`;
+    const title = `put ${changes.length} files and folders back from ${options.from}`;
     await withProgress(`putting ${changes.length} files and folders back on ${host.name}`, () =>
       record.step({ resource: "restore", number: 1, of: 1 }, { do: "restore", host: host.name, title }, () =>
         putBackFiles(host, { backup, opening, differences, folder, run }),

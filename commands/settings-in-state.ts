@@ -1,4 +1,4 @@
-/** The settings of a stack for commands that run without the engine. What a program sets itself stands in no file: of that the state has what the last `up` was given. */
+/** The settings of a stack. */
 import { type Settings, settingsFrom } from "../providers/settings.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { askPulumi } from "../tools/engine.ts";
@@ -7,20 +7,20 @@ import { type StackChoice, readStackConfig, settingsFromConfig, stackFile } from
 
 type EnvironmentVariables = Readonly<Record<string, string | undefined>>;
 
-/** @throws Refusal with one line for each thing that is wrong */
-export async function settingsOfStack(order: StackChoice, environment: EnvironmentVariables): Promise<Settings> {
-  const file = stackFile(projectFolder(), order);
+/** The settings in the stack's file; if a program sets them itself, those in the state. @throws Refusal */
+export async function settingsOfStack(choice: StackChoice, environment: EnvironmentVariables): Promise<Settings> {
+  const file = stackFile(projectFolder(), choice);
   const config = readStackConfig(file);
   if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
-  const stack = order.stack ?? /Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? "";
+  const stack = choice.stack ?? /Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? "";
   const refusal = (why: string): Refusal => new Refusal("settings", `${file} has no openshift-masters:masters, ${why}`);
   const words = ["stack", "export", "--show-secrets", "--stack", stack];
   const state = await askPulumi(words, projectFolder()).catch((error: unknown) => {
     throw refusal(`and its state cannot be read: ${messageOf(error)}`);
   });
-  const found = settingsInState(state);
-  if (found === undefined) throw refusal("nor does the state have any of a program");
-  return found;
+  const settings = settingsInState(state);
+  if (settings === undefined) throw refusal("nor does the state have any of a program");
+  return settings;
 }
 
 /** What the program gave at the last `up`; undefined where it gave nothing. */

@@ -1,4 +1,4 @@
-/** The stack's configuration for commands that run without the engine: `Pulumi.<stack>.yaml`, read and checked as the program reads it. */
+/** The stack's configuration for commands that run without the engine, checked as the program checks it. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
@@ -18,8 +18,10 @@ const example = "prod";
  * The file: the one named, or the only one of the checkout besides the example's.
  * @throws Refusal when it is not clear which
  */
-export function stackFile(folder: string, o: StackChoice): string {
-  const file = o.configFile ?? (o.stack === undefined ? onlyStackFile(folder) : join(folder, `Pulumi.${o.stack}.yaml`));
+export function stackFile(folder: string, choice: StackChoice): string {
+  const file =
+    choice.configFile ??
+    (choice.stack === undefined ? onlyStackFile(folder) : join(folder, `Pulumi.${choice.stack}.yaml`));
   if (!existsSync(file))
     throw new Refusal(
       "settings",

@@ -27,7 +27,7 @@ const answerInWords = ({ answer, seconds }: RetirementAnswer): string =>
 
 function poolsOf({ pools }: HostState): string {
   const states = Object.values(pools);
-  const up = states.filter((one) => one === "up").length;
+  const up = states.filter((state) => state === "up").length;
   return states.length === 0 ? "–" : up === states.length ? "up" : `${up} of ${states.length} up`;
 }
 
@@ -43,15 +43,15 @@ const daysUntil = (made: string, end: string | undefined): string =>
 const ageOf = (made: string, at: string | undefined): string =>
   at === undefined ? "none here" : days(at, made) === 0 ? "today" : `${days(at, made)} days old`;
 
-/** Each text once, below the masters that it is said of; in the order in which it is first said. */
+/** Each text once, below the masters that it applies to, in the order in which the texts first occur. */
 function byMasters(
   masters: readonly RetirementAnswer[],
-  of: (one: RetirementAnswer) => readonly string[],
+  of: (answer: RetirementAnswer) => readonly string[],
   title: (names: string) => string,
 ): PageSection[] {
   const groups = new Map<string, string[]>();
   for (const line of new Set(masters.flatMap(of))) {
-    const some = masters.filter((one) => of(one).includes(line)).map(({ name }) => name);
+    const some = masters.filter((answer) => of(answer).includes(line)).map(({ name }) => name);
     const names = some.length === masters.length && some.length > 1 ? "any of them" : some.join(", ");
     groups.set(names, [...(groups.get(names) ?? []), line]);
   }
@@ -69,26 +69,26 @@ function sectionsOf({ masters }: Diagnosis): PageSection[] {
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
   const accept = byMasters(
     masters,
-    (one) => (one.accept === undefined ? [] : [one.accept]),
+    (answer) => (answer.accept === undefined ? [] : [answer.accept]),
     (names) =>
       `To accept the risks of retiring ${names}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml`,
   );
   return [
     ...byMasters(
       masters,
-      (one) => one.against,
+      (answer) => answer.against,
       (names) => `Against retiring ${names}`,
     ),
     { title: "To know", lines: masters.length > 1 ? notes : [] },
-    ...accept.map((one) => ({ ...one, verbatim: true as const })),
+    ...accept.map((section) => ({ ...section, verbatim: true as const })),
   ].filter(({ lines }) => lines.length > 0);
 }
 
-export function diagnosisText(found: Diagnosis): string {
-  const rows = [[...head], ...rowsOf(found)];
+export function diagnosisText(diagnosis: Diagnosis): string {
+  const rows = [[...head], ...rowsOf(diagnosis)];
   const widths = head.map((_, at) => Math.max(...rows.map((row) => (row[at] ?? "").length)));
   const table = rows.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}`.trimEnd());
-  const sections = sectionsOf(found).flatMap(({ title, lines, verbatim }) => [
+  const sections = sectionsOf(diagnosis).flatMap(({ title, lines, verbatim }) => [
     "",
     ...wrapText(`${title}:`, pageColumns),
     ...(verbatim
@@ -97,18 +97,18 @@ export function diagnosisText(found: Diagnosis): string {
           wrapText(line, pageColumns - 4).map((part, at) => `${at === 0 ? "  - " : "    "}${part}`),
         )),
   ]);
-  return `${[found.standing, "", ...table, ...sections].map((line) => escapeControls(line)).join("\n")}\n`;
+  return `${[diagnosis.standing, "", ...table, ...sections].map((line) => escapeControls(line)).join("\n")}\n`;
 }
 
-export function diagnosisHtml(found: Diagnosis): string {
-  const cells = rowsOf(found).map(
+export function diagnosisHtml(diagnosis: Diagnosis): string {
+  const cells = rowsOf(diagnosis).map(
     ([name = "", ...more]) =>
       html`<tr>
         <th scope="row">${name}</th>
         ${more.map((cell) => html`<td>${cell}</td>`)}
       </tr> `,
   );
-  const sections: Markup[] = sectionsOf(found).map(
+  const sections: Markup[] = sectionsOf(diagnosis).map(
     ({ title, lines, verbatim }) =>
       html`<h2>${title}</h2>
         ${
@@ -119,7 +119,7 @@ export function diagnosisHtml(found: Diagnosis): string {
               </ul>`
         } `,
   );
-  const called = found.hosts.filter((host) => host.called.length > 0);
+  const called = diagnosis.hosts.filter((host) => host.called.length > 0);
   const names =
     called.length === 0
       ? emptyMarkup
@@ -132,8 +132,8 @@ export function diagnosisHtml(found: Diagnosis): string {
     title,
     html`<h1>${title}</h1>
       <p>
-        ${found.standing}<br />Looked at
-        <time datetime="${found.made}">${found.made.slice(0, 16).replace("T", " ")} UTC</time>
+        ${diagnosis.standing}<br />Looked at
+        <time datetime="${diagnosis.made}">${diagnosis.made.slice(0, 16).replace("T", " ")} UTC</time>
       </p>
       <table>
         <thead>

@@ -53,7 +53,7 @@ export type RetirementAnswer = z.infer<typeof answerSchema>;
 
 /** The change that retires one master of the configuration. */
 export function retirementOf(name: string, settings: Settings): Change {
-  const masters = Object.fromEntries(Object.entries(settings.masters).filter(([one]) => one !== name));
+  const masters = Object.fromEntries(Object.entries(settings.masters).filter(([other]) => other !== name));
   const without = { ...settings, masters };
   return changeFromInputs(
     preflight,
@@ -63,7 +63,7 @@ export function retirementOf(name: string, settings: Settings): Change {
   );
 }
 
-/** Could it be retired? With risks accepted that a refusal names, what then still stands against it has to be mended. */
+/** Could this master be retired? It is judged again with its risks accepted: what is left has to be mended. */
 export function answerFor(
   name: string,
   world: World,
@@ -74,7 +74,7 @@ export function answerFor(
   const judged = judgeChange(world, change, before);
   const against = [...judged.refusals, ...judged.passing];
   const { acknowledge } = change.settings;
-  // a dead host may be alive: that is accepted where it is retired, and not here
+  // a silent host may be alive, so `host-gone` is never suggested here
   const risks = missingRisks(against).filter((risk) => !risk.startsWith("host-gone"));
   const accepted = {
     ...change,
@@ -117,16 +117,18 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
     const { node, others = [] } = change.called?.[name] ?? {};
-    const member = members.find((one) => one.name === name);
+    const member = members.find((candidate) => candidate.name === name);
     const common = {
       name,
       address,
       called: [...new Set([...(node === undefined ? [] : [node]), ...others])],
-      pools: Object.fromEntries(Object.keys(world.balancers).map((one) => [one, poolState(one, name, world, change)])),
+      pools: Object.fromEntries(
+        Object.keys(world.balancers).map((balancer) => [balancer, poolState(balancer, name, world, change)]),
+      ),
       ...(backups[name] === undefined ? {} : { backup: new Date(backups[name]).toISOString() }),
     };
     if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not looked at", etcd: "unknown" };
-    const ends = facts.certificates.flatMap((one) => one.ends ?? []);
+    const ends = facts.certificates.flatMap((certificate) => certificate.ends ?? []);
     const etcd = member === undefined ? "none" : !member.healthy ? "not healthy" : member.leader ? "leads" : "member";
     return {
       ...common,
@@ -140,10 +142,10 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
 function poolState(balancer: string, name: string, world: World, change: Change): HostState["pools"][string] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.stats === undefined) return "unknown";
-  const own = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
   const rows = facts.stats;
-  if (own.length === 0) return "not there";
-  return own.every((line) => isServerUp(rows, line)) ? "up" : "not up";
+  if (lines.length === 0) return "not there";
+  return lines.every((line) => isServerUp(rows, line)) ? "up" : "not up";
 }
 
 export const diagnosisOf = (

@@ -20,7 +20,7 @@ const entities: Readonly<Record<string, string>> = {
   '"': "&quot;",
   "'": "&#39;",
 };
-const escapeHtml = (text: string): string => text.replaceAll(/[&<>"']/g, (one) => entities[one] ?? one);
+const escapeHtml = (text: string): string => text.replaceAll(/[&<>"']/g, (char) => entities[char] ?? char);
 
 /** Markup as it is written, with its values escaped: html`<p>${text}</p>`. */
 export const html = (parts: TemplateStringsArray, ...values: readonly MarkupValue[]): Markup =>

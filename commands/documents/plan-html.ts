@@ -68,7 +68,7 @@ function stepsInFull({ parts }: PlanDocument): Markup {
     ({ what, steps, open }, at) =>
       html`<h3 id="step-${at + 1}">${at + 1} ${what}</h3>
         <ol>
-          ${[...open.map((one) => html`<li>${one}</li>`), ...steps.map(stepOf)]}
+          ${[...open.map((item) => html`<li>${item}</li>`), ...steps.map(stepOf)]}
         </ol> `,
   );
   return html`<h2>Every file and command</h2>

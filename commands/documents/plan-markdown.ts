@@ -35,7 +35,7 @@ export function planMarkdown(plan: PlanDocument, command: string): string {
   );
   const whole = parts.map(
     ({ what, steps, open }, at) =>
-      `\n### ${at + 1} ${escapeMarkdown(what)}\n\n${[...open.map((one) => `1. ${escapeMarkdown(one)}\n`), ...steps.map(stepOf)].join("")}`,
+      `\n### ${at + 1} ${escapeMarkdown(what)}\n\n${[...open.map((item) => `1. ${escapeMarkdown(item)}\n`), ...steps.map(stepOf)].join("")}`,
   );
   return `${head}${about}
 | # | what | where | time |

@@ -1,4 +1,4 @@
-/** A run as evidence: who, when, by which approved plan, each step with its result, the backups, and the runs before it that were for the same. */
+/** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
 import { shortNames } from "../../providers/pages/layout.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
@@ -15,7 +15,7 @@ export interface RunBackup {
 }
 
 export interface RunEvidence {
-  /** The run that is told, and those before it that were for the same hosts, the first one first. */
+  /** The chosen run and the earlier attempts at the same retirement, oldest first. */
   readonly runs: readonly [RecordedRun, ...RecordedRun[]];
   readonly isAlive: (run: RecordedRun) => boolean;
   readonly backups: readonly RunBackup[];
@@ -33,9 +33,9 @@ export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidenc
   const last = runs[runs.length - 1] ?? runs[0];
   const leaves = last.begin?.leaves ?? [];
   const title = leaves.length === 0 ? `Run ${last.run}` : `Retirement of ${leaves.join(", ")}`;
-  const found = proof.lines.map((line) => html`${line}<br />`);
+  const proofLines = proof.lines.map((line) => html`${line}<br />`);
   const body = html`<h1>${title}</h1>
-    ${proof.good ? emptyMarkup : html`<p class="cut">${found}</p>`}
+    ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}
     ${runs.length === 1 ? emptyMarkup : html`<p>${runs.length} runs: each goes on where the one before it ended.</p>`}
     ${runs.map((run) => runSection(run, isAlive(run)))} ${backups.length === 0 ? emptyMarkup : backupsTable(backups)}
     <h2>Made from</h2>
@@ -44,7 +44,7 @@ export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidenc
       another one if a line was altered since.
       ${proof.good && proof.sealed ? "Each line seals the one before it in its run, and no seal is broken." : emptyMarkup}
     </p>
-    ${proof.good && found.length > 0 ? html`<p>${found}</p>` : emptyMarkup}`;
+    ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}`;
   return htmlPage(title, body);
 }
 

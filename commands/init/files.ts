@@ -1,7 +1,7 @@
 /** Pure: the texts of a new project's files. */
 import type { AnsibleLogIn, InventoryGroup } from "./hosts.ts";
 
-/** The project's own; `backend`: where its state lies, unless pulumi knows that already. */
+/** Pulumi.yaml. @param backend where the state lies, unless pulumi knows that already */
 export const projectText = (backend?: string): string =>
   `name: openshift-masters # the configuration's keys and the state are found by this name
 description: Retire an OpenShift Container Platform 3.11 master by deleting one line of configuration
@@ -20,7 +20,7 @@ export interface HostLine {
   readonly name: string;
   readonly address: string;
   readonly ssh: string;
-  /** Of its own, over the common log-in. */
+  /** Where it differs from the common log-in. */
   readonly logIn?: AnsibleLogIn;
   /** What was guessed, and why. */
   readonly guess?: string | undefined;
@@ -38,12 +38,12 @@ export function configText({ inventory, ssh, hosts }: ProjectSetup): string {
   const group = (key: string, some: readonly HostLine[], indent = "    "): string =>
     some.length === 0
       ? ""
-      : `${indent.slice(2)}${key}:\n${some.map((one) => `${indent}${hostLineText(one)}\n`).join("")}`;
+      : `${indent.slice(2)}${key}:\n${some.map((host) => `${indent}${hostLineText(host)}\n`).join("")}`;
   const { masters, etcd, loadBalancers, nodes } = hosts;
   return `# Delete the line of a master to retire it; then \`npx openshift-masters preview\`.
 config:
   openshift-masters:ssh:
-${ssh.map((one) => `    ${one}\n`).join("")}${group("openshift-masters:masters", masters)}${
+${ssh.map((line) => `    ${line}\n`).join("")}${group("openshift-masters:masters", masters)}${
     loadBalancers.length === 0
       ? "  openshift-masters:loadBalancers: {} # the inventory has none in [lb]; one that stands in front of the masters is to be declared\n"
       : group("openshift-masters:loadBalancers", loadBalancers)
@@ -52,8 +52,8 @@ ${ssh.map((one) => `    ${one}\n`).join("")}${group("openshift-masters:masters",
 }
 
 function hostLineText({ name, address, ssh, logIn = {}, guess }: HostLine): string {
-  const own = { ...(ssh !== address && { sshAddress: ssh }), ...logIn };
-  const apart = Object.entries(own)
+  const overrides = { ...(ssh !== address && { sshAddress: ssh }), ...logIn };
+  const apart = Object.entries(overrides)
     .map(([key, value]) => `, ${key}: ${typeof value === "string" ? yamlScalar(value) : value}`)
     .join("");
   return `${yamlScalar(name)}: { address: ${yamlScalar(address)}${apart} }${guess === undefined ? "" : ` # ${guess.replaceAll(/\s+/g, " ")}`}`;

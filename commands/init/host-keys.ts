@@ -17,33 +17,33 @@ interface ScannedKey extends ScanTarget {
 }
 
 /**
- * The text of a known_hosts for all of them; undefined where the one there is has them all.
- * @param known its text
- * @param yes no question is asked
+ * The text of a known_hosts for all targets; undefined if the `known` text has them all. `yes` skips the question.
  * @throws Refusal when a host shows another key than the known one, or none is confirmed
  */
 export async function confirmedKeys(
-  places: readonly ScanTarget[],
+  targets: readonly ScanTarget[],
   known: string,
   yes: boolean,
 ): Promise<string | undefined> {
   const keysOf = ({ name, address, port }: ScanTarget) => findKnownKeys(known, [name, address], port);
-  if (places.every((place) => keysOf(place).types.length > 0)) return undefined;
-  const shown = (await Promise.all(places.map(scanHostKey))).flat();
-  const verdict = (one: ScannedKey) => keysOf(one).accepts(Buffer.from(one.key, "base64"));
-  const wrong = shown.filter((one) => ["mismatch", "revoked"].includes(verdict(one)));
+  if (targets.every((target) => keysOf(target).types.length > 0)) return undefined;
+  const shown = (await Promise.all(targets.map(scanHostKey))).flat();
+  const verdict = (scanned: ScannedKey) => keysOf(scanned).accepts(Buffer.from(scanned.key, "base64"));
+  const wrong = shown.filter((scanned) => ["mismatch", "revoked"].includes(verdict(scanned)));
   if (wrong.length > 0)
     throw new Refusal(
       "known-hosts",
       `${[...new Set(wrong.map(({ name }) => name))].join(", ")}: the host key is another than the known one: find out why before anything else is done`,
     );
-  const news = shown.filter((one) => verdict(one) === "unknown");
+  const news = shown.filter((scanned) => verdict(scanned) === "unknown");
   if (news.length > 0) {
     console.log(
       "These hosts are not in known_hosts yet. Compare with `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on each:",
     );
-    for (const one of news)
-      console.log(`  ${one.name} (${one.address})  ${one.type}  ${keyFingerprint(Buffer.from(one.key, "base64"))}`);
+    for (const scanned of news)
+      console.log(
+        `  ${scanned.name} (${scanned.address})  ${scanned.type}  ${keyFingerprint(Buffer.from(scanned.key, "base64"))}`,
+      );
     if (!yes && !(process.stdin.isTTY && (await askToConfirm("Are these the hosts' own?"))))
       throw new Refusal("known-hosts", "nothing was written: the host keys were not confirmed");
   }
@@ -54,19 +54,19 @@ export async function confirmedKeys(
     .join("");
 }
 
-async function scanHostKey(place: ScanTarget): Promise<ScannedKey[]> {
-  const words = ["-T", "5", "-t", "ed25519,ecdsa,rsa", "-p", String(place.port), "--", place.address];
+async function scanHostKey(target: ScanTarget): Promise<ScannedKey[]> {
+  const words = ["-T", "5", "-t", "ed25519,ecdsa,rsa", "-p", String(target.port), "--", target.address];
   const text = await runCommand("ssh-keyscan", words, {
-    as: `asking ${place.name} for its host key`,
+    as: `asking ${target.name} for its host key`,
     timeoutSeconds: 20,
   });
   const keys = text.split("\n").flatMap((line): ScannedKey[] => {
     const [, type = "", key = ""] = /^[^#\s]\S* (\S+) ([A-Za-z\d+/=]+)$/.exec(line) ?? [];
-    return key === "" ? [] : [{ ...place, type, key }];
+    return key === "" ? [] : [{ ...target, type, key }];
   });
   // one is enough, and the first is the one to be preferred
   const best = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ssh-rsa"].flatMap((type) =>
-    keys.filter((one) => one.type === type),
+    keys.filter((scanned) => scanned.type === type),
   );
   return best.slice(0, 1);
 }

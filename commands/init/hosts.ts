@@ -17,11 +17,11 @@ export interface AnsibleLogIn {
 }
 
 export function logInFromInventory(inventories: Pick<Inventories, "resolved">, name: string): AnsibleLogIn {
-  const said = inventoryVariables(inventories, name);
-  const user = said("ansible_user", "ansible_ssh_user");
-  const port = Number(said("ansible_port", "ansible_ssh_port") ?? 22);
-  const become = /^(?:true|yes|1)$/i.test(said("ansible_become") ?? "") && user !== "root";
-  const key = said("ansible_ssh_private_key_file");
+  const variable = inventoryVariables(inventories, name);
+  const user = variable("ansible_user", "ansible_ssh_user");
+  const port = Number(variable("ansible_port", "ansible_ssh_port") ?? 22);
+  const become = /^(?:true|yes|1)$/i.test(variable("ansible_become") ?? "") && user !== "root";
+  const key = variable("ansible_ssh_private_key_file");
   return {
     ...(user !== undefined && { user }),
     port,
@@ -30,7 +30,7 @@ export function logInFromInventory(inventories: Pick<Inventories, "resolved">, n
   };
 }
 
-/** What a host has otherwise than all. */
+/** Where a host's log-in differs from the common one. */
 export const logInDifferences = (its: AnsibleLogIn, common: AnsibleLogIn): AnsibleLogIn =>
   Object.fromEntries(Object.entries(its).filter(([key, value]) => value !== common[key as keyof AnsibleLogIn]));
 
@@ -45,17 +45,17 @@ export interface InventoryHost {
   readonly logIn: AnsibleLogIn;
 }
 
-/** Each host once, by the first of its groups: what is a master is no node. */
+/** Each host once, by the first of its groups: a master is not listed as a node too. */
 export function hostsOfInventory({ resolved }: Inventories): InventoryHost[] {
   const groups = { masters: "masters", etcd: "etcd", loadBalancers: "lb", nodes: "nodes" } as const;
-  const seen = new Set<string>();
+  const listed = new Set<string>();
   return hostGroups.flatMap((kind) =>
     (resolved.groups.get(groups[kind])?.hosts ?? []).flatMap((name): InventoryHost[] => {
-      if (seen.has(name)) return [];
-      seen.add(name);
-      const said = inventoryVariables({ resolved }, name);
-      const reached = said("ansible_host", "ansible_ssh_host") ?? name;
-      return [{ kind, name, reached, own: said("openshift_ip"), logIn: logInFromInventory({ resolved }, name) }];
+      if (listed.has(name)) return [];
+      listed.add(name);
+      const variable = inventoryVariables({ resolved }, name);
+      const reached = variable("ansible_host", "ansible_ssh_host") ?? name;
+      return [{ kind, name, reached, own: variable("openshift_ip"), logIn: logInFromInventory({ resolved }, name) }];
     }),
   );
 }
@@ -79,12 +79,15 @@ export interface AskedHost extends InventoryHost {
 
 /** By which address the cluster knows it: that of its Node, else the one nearest to the masters'. */
 export function clusterAddress(host: AskedHost, nodes: readonly ClusterNode[], near: string | undefined): string {
-  const own = new Set([host.ssh, ...host.addresses].map(canonicalAddress));
-  const node = nodes.find(({ address = "" }) => address !== "" && own.has(canonicalAddress(address)));
+  const addresses = new Set([host.ssh, ...host.addresses].map(canonicalAddress));
+  const node = nodes.find(({ address = "" }) => address !== "" && addresses.has(canonicalAddress(address)));
   if (node?.address !== undefined) return node.address;
   if (host.own !== undefined && isIpLiteral(host.own)) return host.own;
   if (near === undefined || sameBits(host.ssh, near) >= 24) return host.ssh;
-  return host.addresses.reduce((best, one) => (sameBits(one, near) > sameBits(best, near) ? one : best), host.ssh);
+  return host.addresses.reduce(
+    (best, address) => (sameBits(address, near) > sameBits(best, near) ? address : best),
+    host.ssh,
+  );
 }
 
 /** How many leading bits two IPv4 addresses share. */

@@ -38,10 +38,13 @@ export const variableOf = ({ own, inherited }: ResolvedHost, key: string): Varia
  */
 export function resolveInventory(files: readonly Inventory[]): ResolvedInventory {
   const graph = graphOf(files);
-  const own = ownVariablesOf(files, graph);
+  const ownVariables = ownVariablesOf(files, graph);
   const direct = directMembersOf(files, graph);
   const groups = new Map(
-    [...graph.parents.keys()].map((name) => [name, resolveGroup(name, graph, direct.ofGroup, own.groups.get(name))]),
+    [...graph.parents.keys()].map((name) => [
+      name,
+      resolveGroup(name, graph, direct.ofGroup, ownVariables.groups.get(name)),
+    ]),
   );
   const ofGroups = new Map<string, Pick<ResolvedHost, "groups" | "inherited">>();
   const hosts = new Map<string, ResolvedHost>();
@@ -49,7 +52,7 @@ export function resolveInventory(files: readonly Inventory[]): ResolvedInventory
     const key = memberOf.length === 1 ? (memberOf[0] ?? "") : memberOf.toSorted().join("\n");
     const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups);
     ofGroups.set(key, shared);
-    hosts.set(name, { ...shared, own: own.hosts.get(name) ?? NONE });
+    hosts.set(name, { ...shared, own: ownVariables.hosts.get(name) ?? NONE });
   }
   return { hosts, groups };
 }

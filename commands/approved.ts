@@ -1,12 +1,12 @@
 /** `up --approved`: carries out exactly the approved plan, or nothing. */
-import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planVariable } from "../providers/lifecycle/approval.ts";
-import type { PlanDocument } from "../providers/pages/document.ts";
+import { type PlanDocument, planSchema } from "../providers/pages/document.ts";
 import { approvedVariable } from "../providers/remote/record/origin.ts";
+import { ownCommand } from "../providers/text/own-command.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { readPlanFile } from "./documents/plan-file.ts";
 
 /** What follows `--approved`, and the other words. @throws Refusal for an `up` that shows nothing first */
 export function readApprovedOption(words: readonly string[]): { approved: string; rest: string[] } {
@@ -34,9 +34,7 @@ export async function upApproved(
 ): Promise<number> {
   const document =
     statSync(approved, { throwIfNoEntry: false })?.isFile() === true ? readPlanFile(approved) : undefined;
-  const folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
-  try {
-    const path = join(folder, "plan.json");
+  return withPlanFile(async (path) => {
     const code = await run({ [approvedVariable]: document?.plan ?? approved, [planVariable]: path });
     if (code !== 0 && document !== undefined && existsSync(path)) {
       const differences = planDifferences(document, readPlanFile(path));
@@ -44,6 +42,14 @@ export async function upApproved(
         console.error(`Against the approved plan:\n${differences.map((line) => `  ${line}`).join("\n")}`);
     }
     return code;
+  });
+}
+
+/** Gives the work a temporary path to which a preview can write its plan. */
+export async function withPlanFile<T>(work: (path: string) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
+  try {
+    return await work(join(folder, "plan.json"));
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -79,3 +85,13 @@ const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
 
 /** etcd's revision changes with every write, so it does not count as a difference. */
 const withoutRevision = (title: string): string => title.replace(/ at revision \d+ or later/, "");
+
+/** @throws Refusal for anything else */
+export function readPlanFile(path: string): PlanDocument {
+  const text = readFileSync(path, "utf8");
+  try {
+    return planSchema.parse(JSON.parse(text));
+  } catch {
+    throw new Refusal("usage", `${path} is no plan that \`${ownCommand("plan", "--json")}\` has written`);
+  }
+}

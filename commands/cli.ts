@@ -68,10 +68,8 @@ const completion = (): string =>
   `complete -W "${[...Object.keys(everydayPulumi).filter((name) => !name.includes(" ")), "stack", "config", ...Object.keys(commands), "completion", "help", "version"].join(" ")}" openshift-masters\n`;
 
 function version(): string {
-  const { version } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as {
-    version: string;
-  };
-  return `openshift-masters ${version}\n`;
+  const text = readFileSync(new URL("../../package.json", import.meta.url), "utf8");
+  return `openshift-masters ${(JSON.parse(text) as { version: string }).version}\n`;
 }
 
 const texts: Readonly<Record<string, () => string>> = {

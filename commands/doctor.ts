@@ -1,41 +1,34 @@
 /** `doctor`: could a master be retired tonight? Looks, and touches nothing. */
-import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Session } from "../providers/lifecycle/session.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
 import { preflight } from "../providers/preflight/resource.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
-import { type Diagnosis, answerFor, diagnosisOf, hostStates, retirementOf } from "./documents/diagnosis.ts";
-import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
-import { projectFolder } from "./project.ts";
+import { Refusal } from "../providers/text/refusal.ts";
 import { main, withProgress } from "../tools/say.ts";
-import { settingsOfStack } from "./settings-in-state.ts";
+import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
+import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
+import { type Diagnosis, answerFor, diagnosisOf, hostStates, retirementOf } from "./documents/diagnosis.ts";
+import { projectFolder } from "./project.ts";
+import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
 
 const usage = `usage: openshift-masters doctor [--html | --json] [--output <file>] [--stack <name> | --config-file <path>]
 Exit status: 0 when every master could be retired, at most with a risk to accept; 1 when something has to be mended first.`;
 
-interface DoctorOptions {
+interface DoctorOptions extends StackChoice {
   readonly form: "text" | "html" | "json";
   readonly output: string | undefined;
-  readonly stack: string | undefined;
-  readonly configFile: string | undefined;
 }
 
-/** @throws Refusal with the usage */
-export function doctorOptions(words: readonly string[]): DoctorOptions {
-  const text = { type: "string" } as const;
-  const flag = { type: "boolean", default: false } as const;
-  const options = { html: flag, json: flag, output: text, stack: text, "config-file": text };
-  try {
+export const doctorOptions = (words: readonly string[]): DoctorOptions =>
+  withUsage(usage, () => {
+    const options = { html: flagOption, json: flagOption, output: textOption, ...stackOptions };
     const { values } = parseArgs({ args: [...words], options });
     if (values.html && values.json) throw new Error("one form at a time");
     const form = values.html ? "html" : values.json ? "json" : "text";
     return { form, output: values.output, stack: values.stack, configFile: values["config-file"] };
-  } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
-  }
-}
+  });
 
 export async function doctorCommand(words: readonly string[]): Promise<number> {
   const options = doctorOptions(words);
@@ -44,8 +37,7 @@ export async function doctorCommand(words: readonly string[]): Promise<number> {
     options.form === "json"
       ? `${JSON.stringify(diagnosis, null, 2)}\n`
       : (options.form === "html" ? diagnosisHtml : diagnosisText)(diagnosis);
-  if (options.output === undefined) process.stdout.write(text);
-  else writeFileSync(options.output, text);
+  printOrWrite(text, options.output);
   return diagnosis.masters.some(({ answer }) => answer === "no") ? 1 : 0;
 }
 

@@ -15,9 +15,10 @@ import type { Inventories } from "../providers/openshift/inventory/files.ts";
 import { askHost } from "../providers/remote/host/host.ts";
 import { thisMachine } from "../providers/remote/machine/local-host.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { Refusal } from "../providers/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { withProgress } from "../tools/say.ts";
+import { flagOption, textOption, withUsage } from "./command-line.ts";
 import { type HostLine, configText, ignoreText, programText, projectText, yamlScalar } from "./init/files.ts";
 import { confirmedKeys } from "./init/host-keys.ts";
 import {
@@ -42,24 +43,13 @@ interface InitOptions {
   readonly yes: boolean;
 }
 
-/** @throws Refusal with the usage */
-export function initOptions(words: readonly string[]): InitOptions {
-  const text = { type: "string" } as const;
-  const options = {
-    inventory: text,
-    stack: text,
-    user: text,
-    key: text,
-    yes: { type: "boolean", default: false },
-  } as const;
-  try {
+export const initOptions = (words: readonly string[]): InitOptions =>
+  withUsage(usage, () => {
+    const options = { inventory: textOption, stack: textOption, user: textOption, key: textOption, yes: flagOption };
     const { values } = parseArgs({ args: [...words], options });
     const { inventory = defaultInventory().path, stack = "prod", user, key, yes } = values;
     return { inventory: resolve(inventory), stack, user, key, yes };
-  } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
-  }
-}
+  });
 
 export async function initCommand(words: readonly string[]): Promise<number> {
   const options = initOptions(words);
@@ -117,11 +107,8 @@ export async function initCommand(words: readonly string[]): Promise<number> {
 }
 
 async function lookAtInventoryFile(path: string): Promise<Inventories> {
-  const { stdout } = await thisMachine.ask(inventoryProbe(path), {
-    what: `reading ${path}`,
-    deadline: 30,
-    limit: 2 ** 28,
-  });
+  const options = { what: `reading ${path}`, deadline: 30, limit: 2 ** 28 };
+  const { stdout } = await thisMachine.ask(inventoryProbe(path), options);
   const facts = inventoryFacts(stdout, path);
   if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
   return facts.texts.read();
@@ -192,15 +179,9 @@ type HostWithAddress = InventoryHost & { readonly ssh: string };
 /** What the hosts and the cluster say; one that cannot be asked keeps the address of the inventory, and a comment. */
 async function lookAtAddresses(
   reached: readonly HostWithAddress[],
-  {
-    user,
-    port,
-    become,
-    agent,
-    privateKeyPath,
-    knownHosts,
-  }: Omit<CommonLogIn, "lines"> & { readonly knownHosts: string },
+  logIn: CommonLogIn & { readonly knownHosts: string },
 ): Promise<Record<InventoryGroup, HostLine[]>> {
+  const { user, port, become, agent, privateKeyPath, knownHosts } = logIn;
   const key = privateKeyPath === undefined ? {} : { privateKeyPath };
   const connections = new Connections({ user, port, become, agent, knownHosts, ...key });
   const looking = { deadline: 30, limit: 2 ** 22 };
@@ -221,13 +202,10 @@ async function lookAtAddresses(
     const lines = (kind: InventoryGroup) =>
       hosts
         .filter((host) => host.kind === kind)
-        .map((host) => ({
-          name: host.name,
-          ssh: host.ssh,
-          address: clusterAddress(host, nodes, near),
-          logIn: host.logIn,
-          guess: host.guess,
-        }));
+        .map((host) => {
+          const { name, ssh, logIn, guess } = host;
+          return { name, ssh, address: clusterAddress(host, nodes, near), logIn, guess };
+        });
     return Object.fromEntries(hostGroups.map((kind) => [kind, lines(kind)])) as Record<InventoryGroup, HostLine[]>;
   } finally {
     await connections.close();

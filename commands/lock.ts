@@ -10,31 +10,20 @@ import { judgingMachine } from "../providers/remote/machine/process.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
 import { escapeControls } from "../providers/text/quote.ts";
-import { messageOf, Refusal } from "../providers/text/refusal.ts";
+import { messageOf } from "../providers/text/refusal.ts";
 import { main } from "../tools/say.ts";
-import { settingsOfStack } from "./settings-in-state.ts";
+import { stackOptions, withUsage } from "./command-line.ts";
+import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
 
 const usage = `usage: ${ownCommand("lock", "show")} | clear [--stack <name> | --config-file <path>]`;
 
-interface LockOptions {
-  readonly verb: "show" | "clear";
-  readonly stack: string | undefined;
-  readonly configFile: string | undefined;
-}
-
-/** @throws Refusal with the usage */
-export function lockOptions(words: readonly string[]): LockOptions {
-  const text = { type: "string" } as const;
-  try {
-    const options = { stack: text, "config-file": text } as const;
-    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+export const lockOptions = (words: readonly string[]): StackChoice & { verb: "show" | "clear" } =>
+  withUsage(usage, () => {
+    const { values, positionals } = parseArgs({ args: [...words], options: stackOptions, allowPositionals: true });
     const [verb, ...more] = positionals;
     if (more.length > 0 || (verb !== "show" && verb !== "clear")) throw new Error("show or clear?");
     return { verb, stack: values.stack, configFile: values["config-file"] };
-  } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
-  }
-}
+  });
 
 export async function lockCommand(words: readonly string[]): Promise<number> {
   const options = lockOptions(words);
@@ -44,8 +33,9 @@ export async function lockCommand(words: readonly string[]): Promise<number> {
     connections.host({ name, address, logIn: ownLogInOf(settings, name) }),
   );
   try {
+    const report = options.verb === "show" ? showLockOf : clearLockOf;
     const good = await Promise.all(
-      hosts.map(async (host) => printReport(host, await (options.verb === "show" ? showLockOf : clearLockOf)(host))),
+      hosts.map(async (host) => printReport(host, await report(host).catch(unansweredReport))),
     );
     return good.every(Boolean) ? 0 : 1;
   } finally {
@@ -60,27 +50,16 @@ interface LockReport {
 }
 
 async function showLockOf(host: RemoteHost): Promise<LockReport> {
-  try {
-    return { good: true, lines: showLock(await lookAtHostLock(host), judgingMachine()) };
-  } catch (error) {
-    return unansweredReport(error);
-  }
+  return { good: true, lines: showLock(await lookAtHostLock(host), judgingMachine()) };
 }
 
 async function clearLockOf(host: RemoteHost): Promise<LockReport> {
-  try {
-    const before = showLock(await lookAtHostLock(host), judgingMachine());
-    const cleared = await clearHostLock(host, judgingMachine);
-    if (cleared.did === "free") return { good: true, lines: ["free"] };
-    if (cleared.did === "kept")
-      return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
-    return {
-      good: true,
-      lines: [...before.slice(0, -1), `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`],
-    };
-  } catch (error) {
-    return unansweredReport(error);
-  }
+  const before = showLock(await lookAtHostLock(host), judgingMachine());
+  const cleared = await clearHostLock(host, judgingMachine);
+  if (cleared.did === "free") return { good: true, lines: ["free"] };
+  if (cleared.did === "kept") return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
+  const proof = `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`;
+  return { good: true, lines: [...before.slice(0, -1), proof] };
 }
 
 const unansweredReport = (error: unknown): LockReport => ({

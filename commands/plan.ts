@@ -1,20 +1,20 @@
 /** `plan`: what a preview shows, as a document. */
 import { spawn } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { z } from "zod";
 import { planVariable } from "../providers/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/pages/document.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { Refusal } from "../providers/text/refusal.ts";
+import { pulumiProgram } from "../tools/engine.ts";
+import { main, withProgress } from "../tools/say.ts";
+import { readPlanFile, withPlanFile } from "./approved.ts";
+import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
 import { planHtml } from "./documents/plan-html.ts";
 import { planMarkdown } from "./documents/plan-markdown.ts";
-import { readPlanFile } from "./documents/plan-file.ts";
-import { pulumiProgram } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
-import { main, withProgress } from "../tools/say.ts";
 
 const usage = `usage: openshift-masters plan [--html | --markdown | --json | --schema] [--output <file>] [--stack <name>] [--config-file <file>]`;
 
@@ -25,21 +25,10 @@ interface PlanOptions {
   readonly stack: readonly string[];
 }
 
-/** @throws Refusal with the usage */
-export function planOptions(words: readonly string[]): PlanOptions {
-  const text = { type: "string" } as const;
-  const flag = { type: "boolean", default: false } as const;
-  const options = {
-    html: flag,
-    markdown: flag,
-    json: flag,
-    schema: flag,
-    output: text,
-    stack: text,
-    "config-file": text,
-  };
-  try {
-    const { values } = parseArgs({ args: [...words], options });
+export const planOptions = (words: readonly string[]): PlanOptions =>
+  withUsage(usage, () => {
+    const flags = { html: flagOption, markdown: flagOption, json: flagOption, schema: flagOption };
+    const { values } = parseArgs({ args: [...words], options: { ...flags, output: textOption, ...stackOptions } });
     const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
     if (forms.length > 1) throw new Error("one form at a time");
     const stack = (["stack", "config-file"] as const).flatMap((name) => {
@@ -47,16 +36,12 @@ export function planOptions(words: readonly string[]): PlanOptions {
       return value === undefined ? [] : [`--${name}`, value];
     });
     return { form: forms[0] ?? "markdown", output: values.output, stack };
-  } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
-  }
-}
+  });
 
 export async function planCommand(words: readonly string[]): Promise<number> {
   const { form, output, stack } = planOptions(words);
   const text = form === "schema" ? planSchemaText() : planText(await previewPlan(stack), form, stack);
-  if (output === undefined) process.stdout.write(text);
-  else writeFileSync(output, text);
+  printOrWrite(text, output);
   return 0;
 }
 
@@ -69,10 +54,8 @@ function planText(plan: PlanDocument, form: "html" | "markdown" | "json", stack:
 }
 
 /** The plan of a preview. @throws Refusal with what stands against it */
-async function previewPlan(stack: readonly string[]): Promise<PlanDocument> {
-  const folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
-  try {
-    const path = join(folder, "plan.json");
+const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
+  withPlanFile(async (path) => {
     const { program, env } = await pulumiProgram();
     const failure = await withProgress("planning", async () => {
       const child = spawn(program, ["preview", "--non-interactive", "--suppress-outputs", ...stack], {
@@ -91,9 +74,6 @@ async function previewPlan(stack: readonly string[]): Promise<PlanDocument> {
     if (failure !== undefined || !existsSync(path))
       throw new Refusal("change-refused", failure ?? "pulumi's preview has left no plan");
     return readPlanFile(path);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
+  });
 
 if (process.argv[1] === join(import.meta.dirname, "plan.ts")) await main(() => planCommand(process.argv.slice(2)));

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { askPulumi, pulumiProgram } from "../tools/engine.ts";
-import { messageFor, readableWords, stackWords, wantsMessage } from "./pulumi-words.ts";
-import { projectFolder } from "./project.ts";
 import { main } from "../tools/say.ts";
+import { projectFolder } from "./project.ts";
+import { messageFor, readableWords, stackWords, wantsMessage } from "./pulumi-words.ts";
 
 /** Replaces this process by pulumi; where that is not possible, runs it and returns its exit status. */
 export async function pulumiCommand(words: readonly string[]): Promise<number> {
@@ -53,16 +53,11 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
   const ask = async (...more: readonly string[]): Promise<unknown> =>
     JSON.parse(await askPulumi([...more, ...stackWords(words)]));
   const file = /--config-file[ =](\S+)/.exec(words.join(" "))?.[1];
+  const config = file === undefined ? [] : ["--config-file", file];
   try {
     const [before, masters] = (await Promise.all([
       ask("stack", "output", "--json"),
-      ask(
-        "config",
-        "get",
-        "openshift-masters:masters",
-        "--json",
-        ...(file === undefined ? [] : ["--config-file", file]),
-      ),
+      ask("config", "get", "openshift-masters:masters", "--json", ...config),
     ])) as [{ masters?: string[] }, { objectValue?: object }];
     return masters.objectValue && messageFor(before.masters, Object.keys(masters.objectValue));
   } catch {

@@ -1,5 +1,5 @@
 /** `record [<run>]`: lists the runs that changed something, or the steps and commands of one of them. */
-import { statSync, writeFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -9,21 +9,21 @@ import { runStory, runTable } from "../providers/remote/record/show.ts";
 import { transcriptIn } from "../providers/remote/record/transcript.ts";
 import type { Settings } from "../providers/settings.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { Refusal } from "../providers/text/refusal.ts";
+import { main } from "../tools/say.ts";
+import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
 import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
 import { projectFolder } from "./project.ts";
 import {
-  readJournals,
   linesOfRuns,
   mostRead,
-  runsOnlyInJournals,
   proveRecord,
+  readJournals,
+  runsOnlyInJournals,
   transcriptLines,
 } from "./recorded-lines.ts";
-import { main } from "../tools/say.ts";
-import { settingsOfStack } from "./settings-in-state.ts";
-import { passphraseVariable } from "./stack-settings.ts";
+import { type StackChoice, passphraseVariable, settingsOfStack } from "./stack-settings.ts";
 
 const usage = `usage: ${ownCommand("record", "[<run>]")} [--journals] [--commands] [--all] [--html [--output <file>]] [--archive <folder> | --stack <name> | --config-file <path>]`;
 
@@ -31,7 +31,7 @@ const usage = `usage: ${ownCommand("record", "[<run>]")} [--journals] [--command
 const mostRuns = 50;
 const mostLines = 2000;
 
-interface RecordOptions {
+interface RecordOptions extends StackChoice {
   readonly run: string | undefined;
   readonly commands: boolean;
   readonly all: boolean;
@@ -41,35 +41,18 @@ interface RecordOptions {
   /** The hosts' journals are asked too. */
   readonly journals: boolean;
   readonly archive: string | undefined;
-  readonly stack: string | undefined;
-  readonly configFile: string | undefined;
 }
 
-/** @throws Refusal with the usage */
-export function recordOptions(words: readonly string[]): RecordOptions {
-  const text = { type: "string" } as const;
-  const flag = { type: "boolean", default: false } as const;
-  const options = {
-    archive: text,
-    stack: text,
-    "config-file": text,
-    commands: flag,
-    all: flag,
-    html: flag,
-    journals: flag,
-    output: text,
-  } as const;
-  try {
+export const recordOptions = (words: readonly string[]): RecordOptions =>
+  withUsage(usage, () => {
+    const switches = { commands: flagOption, all: flagOption, html: flagOption, journals: flagOption };
+    const options = { ...switches, archive: textOption, output: textOption, ...stackOptions };
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
     if (positionals.length > 1) throw new Error("one run at a time");
     if (values.output !== undefined && !values.html) throw new Error("--output goes with --html");
-    const { "config-file": configFile, ...named } = values;
-    const { archive, stack, output, ...flags } = named;
+    const { "config-file": configFile, archive, stack, output, ...flags } = values;
     return { run: positionals[0], ...flags, output, archive, stack, configFile };
-  } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
-  }
-}
+  });
 
 /** Where the transcript is; and the stack's settings, where they are needed. */
 async function archiveAndSettings(
@@ -91,7 +74,8 @@ function isRunAlive({ begin }: RecordedRun): boolean {
   return since !== undefined && since <= Date.parse(begin.at);
 }
 
-async function showRecord(options: RecordOptions): Promise<number> {
+export async function showRecordCommand(words: readonly string[]): Promise<number> {
+  const options = recordOptions(words);
   const { archive, settings } = await archiveAndSettings(options);
   const path = transcriptIn(archive);
   const { lines, cut } = transcriptLines(path);
@@ -120,9 +104,7 @@ async function showRecord(options: RecordOptions): Promise<number> {
 function writeRunPage(sources: RecordSources, run: RecordedRun | undefined, output: string | undefined): number {
   if (run === undefined) throw new Refusal("usage", "there is no run in the record");
   const evidence = evidenceOf(sources, run, isRunAlive);
-  const text = recordHtml(evidence);
-  if (output === undefined) process.stdout.write(text);
-  else writeFileSync(output, text);
+  printOrWrite(recordHtml(evidence), output);
   return evidence.proof.good ? 0 : 1;
 }
 
@@ -149,8 +131,6 @@ function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterab
     yield line;
   }
 }
-
-export const showRecordCommand = async (words: readonly string[]): Promise<number> => showRecord(recordOptions(words));
 
 if (process.argv[1] === join(import.meta.dirname, "record.ts"))
   await main(() => showRecordCommand(process.argv.slice(2)));

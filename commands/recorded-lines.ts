@@ -122,11 +122,7 @@ function sameInWords(same: number, { lines }: JournalLines): string {
   return same === 0 ? `${hosts} alone have these lines` : `${same} lines in ${hosts} are the same in the record`;
 }
 
-const limitedList = (head: string, all: readonly string[]): string[] =>
-  all.length === 0
-    ? []
-    : [
-        `${head}:`,
-        ...all.slice(0, mostDifferences).map((item) => `  ${item}`),
-        ...(all.length > mostDifferences ? [`  and ${all.length - mostDifferences} more`] : []),
-      ];
+function limitedList(head: string, all: readonly string[]): string[] {
+  const more = all.length > mostDifferences ? [`  and ${all.length - mostDifferences} more`] : [];
+  return all.length === 0 ? [] : [`${head}:`, ...all.slice(0, mostDifferences).map((item) => `  ${item}`), ...more];
+}

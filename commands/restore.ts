@@ -11,26 +11,26 @@ import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { type VerifiedBackup, lookAtFiles, putBackFiles, readBackup } from "../providers/restore/apply.ts";
 import {
+  type FileDifference,
   chooseEntries,
   compareFiles,
-  type FileDifference,
   differenceLine,
-  restoreFileNames,
   restartAdvice,
+  restoreFileNames,
 } from "../providers/restore/compare.ts";
 import type { Settings } from "../providers/settings.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
 import { escapeControls } from "../providers/text/quote.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
-import { askToConfirm } from "./confirmed.ts";
-import { projectFolder } from "./project.ts";
+import { Refusal } from "../providers/text/refusal.ts";
 import { main, withProgress } from "../tools/say.ts";
-import { settingsOfStack } from "./settings-in-state.ts";
+import { askToConfirm, flagOption, stackOptions, textOption, withUsage } from "./command-line.ts";
+import { projectFolder } from "./project.ts";
+import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
 
 const usage = `usage: ${ownCommand("restore", "--host")} <host> --from <archive> [--files <absolute name>…] [--list] [--yes] [--skip-links]
                           [--other-machine] [--address <address>] [--sha256 <hash>] [--stack <name> | --config-file <path>]`;
 
-interface RestoreOptions {
+interface RestoreOptions extends StackChoice {
   readonly host: string;
   readonly from: string;
   readonly files: readonly string[];
@@ -40,20 +40,15 @@ interface RestoreOptions {
   readonly otherMachine: boolean;
   readonly address: string | undefined;
   readonly sha256: string | undefined;
-  readonly stack: string | undefined;
-  readonly configFile: string | undefined;
 }
 
-/** @throws Refusal with the usage */
-export function restoreOptions(words: readonly string[]): RestoreOptions {
-  const text = { type: "string" } as const;
-  const flag = { type: "boolean", default: false } as const;
-  const options = {
-    ...{ host: text, from: text, address: text, sha256: text, stack: text, "config-file": text },
-    ...{ list: flag, yes: flag, "skip-links": flag, "other-machine": flag },
-    files: { type: "string", multiple: true, default: [] as string[] },
-  } as const;
-  try {
+export const restoreOptions = (words: readonly string[]): RestoreOptions =>
+  withUsage(usage, () => {
+    const options = {
+      ...{ host: textOption, from: textOption, address: textOption, sha256: textOption, ...stackOptions },
+      ...{ list: flagOption, yes: flagOption, "skip-links": flagOption, "other-machine": flagOption },
+      files: { type: "string", multiple: true, default: [] as string[] },
+    } as const;
     // `--files a b c`: what follows it without a dash belongs to it
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
     if (positionals.length > 0 && values.files.length === 0) throw new Error(`what is ${positionals[0] ?? ""}?`);
@@ -63,10 +58,7 @@ export function restoreOptions(words: readonly string[]): RestoreOptions {
     const named = { host, from, address, sha256, stack, configFile: values["config-file"] };
     const flags = { list: values.list, yes: values.yes, skipLinks: values["skip-links"] };
     return { ...named, ...flags, otherMachine: values["other-machine"], files: [...values.files, ...positionals] };
-  } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
-  }
-}
+  });
 
 export async function restoreCommand(words: readonly string[]): Promise<number> {
   const options = restoreOptions(words);
@@ -79,12 +71,8 @@ export async function restoreCommand(words: readonly string[]): Promise<number> 
     );
   const connections = new Connections(settings.ssh);
   try {
-    return await restoreOnHost(
-      connections,
-      connections.host({ name: options.host, address, logIn: ownLogInOf(settings, options.host) }),
-      settings,
-      options,
-    );
+    const host = connections.host({ name: options.host, address, logIn: ownLogInOf(settings, options.host) });
+    return await restoreOnHost(connections, host, settings, options);
   } finally {
     await connections.tellJournals();
     await connections.close();
@@ -110,13 +98,8 @@ async function restoreOnHost(
   showDifferences(backup, host, differences, choice.leftOut);
   const changes = differences.filter(({ state }) => state !== "same");
   if (options.list) return 0;
-  if (
-    changes.length > 0 &&
-    !options.yes &&
-    process.stdin.isTTY &&
-    !(await askToConfirm(`Put these ${changes.length} back on ${host.name}?`))
-  )
-    return 1;
+  const asks = changes.length > 0 && !options.yes && process.stdin.isTTY;
+  if (asks && !(await askToConfirm(`Put these ${changes.length} back on ${host.name}?`))) return 1;
   const { folder } = backupPlace("master", host.name, { directory, run, date: run.slice(0, 8) });
   const record = new RunRecord(resolve(projectFolder(), expandHome(settings.backup.archive)), run);
   record.prepare();

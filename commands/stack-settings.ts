@@ -2,8 +2,18 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { checkSettings, settingKeys, type Settings, unknownKeys, configuredValue } from "../providers/settings.ts";
-import { Refusal } from "../providers/text/refusal.ts";
+import { filterKeys, mapValues } from "../providers/collections.ts";
+import {
+  type Settings,
+  checkSettings,
+  configuredValue,
+  settingKeys,
+  settingsFrom,
+  unknownKeys,
+} from "../providers/settings.ts";
+import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { askPulumi } from "../tools/engine.ts";
+import { projectFolder } from "./project.ts";
 
 export interface StackChoice {
   /** Name of the stack. */
@@ -85,10 +95,44 @@ function withPassphrase(ssh: unknown, environment: Readonly<Record<string, strin
 function withoutEnvironments(loadBalancers: unknown): unknown {
   const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
   if (!isObject(loadBalancers) || Array.isArray(loadBalancers)) return loadBalancers;
-  return Object.fromEntries(
-    Object.entries(loadBalancers).map(([name, entry]: [string, unknown]) => {
-      if (!isObject(entry) || !("kind" in entry) || entry.kind !== "command") return [name, entry];
-      return [name, Object.fromEntries(Object.entries(entry).filter(([key]) => key !== "environment"))];
-    }),
+  return mapValues(loadBalancers as Record<string, unknown>, (entry) =>
+    isObject(entry) && "kind" in entry && entry.kind === "command"
+      ? filterKeys({ ...entry }, (key) => key !== "environment")
+      : entry,
   );
+}
+
+/** The settings of a stack. */
+type EnvironmentVariables = Readonly<Record<string, string | undefined>>;
+
+/** The settings in the stack's file; if a program sets them itself, those in the state. @throws Refusal */
+export async function settingsOfStack(choice: StackChoice, environment: EnvironmentVariables): Promise<Settings> {
+  const file = stackFile(projectFolder(), choice);
+  const config = readStackConfig(file);
+  if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
+  const stack = choice.stack ?? /Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? "";
+  const refusal = (why: string): Refusal => new Refusal("settings", `${file} has no openshift-masters:masters, ${why}`);
+  const words = ["stack", "export", "--show-secrets", "--stack", stack];
+  const state = await askPulumi(words, projectFolder()).catch((error: unknown) => {
+    throw refusal(`and its state cannot be read: ${messageOf(error)}`);
+  });
+  const settings = settingsInState(state);
+  if (settings === undefined) throw refusal("nor does the state have any of a program");
+  return settings;
+}
+
+/** What the program gave at the last `up`; undefined where it gave nothing. */
+export function settingsInState(text: string): Settings | undefined {
+  const { deployment } = JSON.parse(text) as {
+    deployment?: { resources?: { urn: string; inputs?: Record<string, unknown> }[] };
+  };
+  const given = deployment?.resources?.find(({ urn }) => urn.endsWith("$pulumi:providers:pulumi-nodejs::settings"));
+  if (given === undefined) return undefined;
+  return settingsFrom((key) => {
+    const value = given.inputs?.[`openshift-masters:${key}`];
+    if (typeof value === "string") return value;
+    // a secret, opened: JSON in JSON
+    const { plaintext } = (value ?? {}) as { plaintext?: string };
+    return plaintext === undefined ? undefined : (JSON.parse(plaintext) as string);
+  });
 }

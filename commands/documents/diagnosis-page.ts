@@ -1,8 +1,8 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
 import { pageColumns, roundDuration, shortNames, wrapText } from "../../providers/pages/layout.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
-import type { RetirementAnswer, Diagnosis, HostState } from "./diagnosis.ts";
-import { type Markup, html, emptyMarkup, htmlPage } from "./html.ts";
+import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
+import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 const head = ["", "retire it?", "API", "etcd", "pools", "certificates", "backup"] as const;
 
@@ -32,14 +32,11 @@ function poolsOf({ pools }: HostState): string {
 }
 
 const days = (from: string, to: string): number => Math.floor((Date.parse(to) - Date.parse(from)) / 86_400_000);
-const daysUntil = (made: string, end: string | undefined): string =>
-  end === undefined
-    ? "unknown"
-    : days(made, end) < 0
-      ? "ended"
-      : days(made, end) > 90
-        ? end.slice(0, 10)
-        : `${days(made, end)} days left`;
+function daysUntil(made: string, end: string | undefined): string {
+  if (end === undefined) return "unknown";
+  const left = days(made, end);
+  return left < 0 ? "ended" : left > 90 ? end.slice(0, 10) : `${left} days left`;
+}
 const ageOf = (made: string, at: string | undefined): string =>
   at === undefined ? "none here" : days(at, made) === 0 ? "today" : `${days(at, made)} days old`;
 
@@ -108,25 +105,16 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
         ${more.map((cell) => html`<td>${cell}</td>`)}
       </tr> `,
   );
-  const sections: Markup[] = sectionsOf(diagnosis).map(
-    ({ title, lines, verbatim }) =>
-      html`<h2>${title}</h2>
-        ${
-          verbatim
-            ? html`<pre>${escapeControls(lines.join("\n"), true)}</pre>`
-            : html`<ul>
-                ${lines.map((line) => html`<li>${escapeControls(line)}</li>`)}
-              </ul>`
-        } `,
+  const sections = sectionsOf(diagnosis).map(({ title, lines, verbatim }) => {
+    const items = lines.map((line) => escapeControls(line));
+    return verbatim
+      ? html`<h2>${title}</h2>
+          <pre>${escapeControls(lines.join("\n"), true)}</pre>`
+      : htmlList(title, items);
+  });
+  const names = diagnosis.hosts.flatMap(({ name, called }) =>
+    called.length > 0 ? `${name}: ${called.join(", ")}` : [],
   );
-  const called = diagnosis.hosts.filter((host) => host.called.length > 0);
-  const names =
-    called.length === 0
-      ? emptyMarkup
-      : html`<h2>Other names</h2>
-          <ul>
-            ${called.map(({ name, called }) => html`<li>${name}: ${called.join(", ")}</li>`)}
-          </ul> `;
   const title = "Could a master be retired now?";
   return htmlPage(
     title,
@@ -135,16 +123,6 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
         ${diagnosis.standing}<br />Looked at
         <time datetime="${diagnosis.made}">${diagnosis.made.slice(0, 16).replace("T", " ")} UTC</time>
       </p>
-      <table>
-        <thead>
-          <tr>
-            ${head.map((cell) => html`<th scope="col">${cell === "" ? "Master" : cell}</th>`)}
-          </tr>
-        </thead>
-        <tbody>
-          ${cells}
-        </tbody>
-      </table>
-      ${sections}${names}`,
+      ${htmlTable(["Master", ...head.slice(1)], cells)} ${sections}${htmlList("Other names", names)}`,
   );
 }

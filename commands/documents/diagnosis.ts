@@ -1,6 +1,5 @@
 /** Pure: how a cluster stands, and which of its masters could be retired now. */
 import { z } from "zod";
-import { observedMembers, stayingEtcd } from "../../providers/change/members.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { changeFromInputs } from "../../providers/lifecycle/change-from-inputs.ts";
@@ -8,7 +7,7 @@ import { declaredResources } from "../../providers/lifecycle/declared-resources.
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { addressesOf, allWithRole } from "../../providers/openshift/host/roles.ts";
-import { outlineOf, standingNow } from "../../providers/pages/outline.ts";
+import { etcdNow, outlineOf, standingNow } from "../../providers/pages/outline.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import type { Settings } from "../../providers/settings.ts";
@@ -54,13 +53,8 @@ export type RetirementAnswer = z.infer<typeof answerSchema>;
 /** The change that retires one master of the configuration. */
 export function retirementOf(name: string, settings: Settings): Change {
   const masters = Object.fromEntries(Object.entries(settings.masters).filter(([other]) => other !== name));
-  const without = { ...settings, masters };
-  return changeFromInputs(
-    preflight,
-    without,
-    { masters: addressesOf(masters) },
-    { masters: addressesOf(settings.masters) },
-  );
+  const [news, olds] = [{ masters: addressesOf(masters) }, { masters: addressesOf(settings.masters) }];
+  return changeFromInputs(preflight, { ...settings, masters }, news, olds);
 }
 
 /** Could this master be retired? It is judged again with its risks accepted: what is left has to be mended. */
@@ -112,8 +106,7 @@ function retirementSeconds(
 
 /** @param backups newest copies on this machine: host → milliseconds since the epoch */
 export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
-  const view = stayingEtcd(world, change);
-  const members = (view && unlessRefused(() => observedMembers(world, change, view.etcd))) ?? [];
+  const members = etcdNow(world, change) ?? [];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
     const { node, others = [] } = change.called?.[name] ?? {};

@@ -31,6 +31,31 @@ const valueMarkup = (value: MarkupValue): string =>
 
 export const emptyMarkup = new Markup("");
 
+/** A heading with its list; nothing without items. */
+export function htmlList(title: string, items: readonly string[]): Markup {
+  if (items.length === 0) return emptyMarkup;
+  return html`<h2>${title}</h2>
+    <ul>
+      ${items.map((item) => html`<li>${item}</li>`)}
+    </ul> `;
+}
+
+/** @param numbers the heading of a last column that is aligned to the right */
+export function htmlTable(columns: readonly string[], rows: readonly Markup[], numbers?: string): Markup {
+  const headings = columns.map((column) => html`<th scope="col">${column}</th>`);
+  if (numbers !== undefined) headings.push(html`<th scope="col" class="time">${numbers}</th>`);
+  return html`<table>
+    <thead>
+      <tr>
+        ${headings}
+      </tr>
+    </thead>
+    <tbody>
+      ${rows}
+    </tbody>
+  </table>`;
+}
+
 const style = `
 :root { color-scheme: light dark; --line: #8888; --soft: #8881; --add: light-dark(#116329, #7ee787); --cut: light-dark(#a40e26, #ffa198) }
 * { box-sizing: border-box }

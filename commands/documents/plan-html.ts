@@ -1,7 +1,7 @@
 /** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
-import { roundDuration, shortNames } from "../../providers/pages/layout.ts";
 import type { PlanDocument, StepDocument } from "../../providers/pages/document.ts";
-import { type Markup, diffLines, html, emptyMarkup, htmlPage } from "./html.ts";
+import { roundDuration, shortNames } from "../../providers/pages/layout.ts";
+import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 /** @param command does exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
@@ -17,8 +17,8 @@ export function planHtml(plan: PlanDocument, command: string): string {
       Plan <code>${plan.plan}</code>, made <time datetime="${made}">${made.slice(0, 16).replace("T", " ")} UTC</time>
     </p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}
-    ${list("Left to you", plan.leftToYou)}${list("To know", plan.toKnow)}${list("Risks that are accepted", plan.accepted)}
-    ${parts.length === 0 ? emptyMarkup : stepsInFull(plan)}
+    ${htmlList("Left to you", plan.leftToYou)}${htmlList("To know", plan.toKnow)}
+    ${htmlList("Risks that are accepted", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepsInFull(plan)}
     ${
       parts.length === 0
         ? emptyMarkup
@@ -28,14 +28,6 @@ export function planHtml(plan: PlanDocument, command: string): string {
     }`;
   return htmlPage(title, body);
 }
-
-const list = (title: string, items: readonly string[]): Markup =>
-  items.length === 0
-    ? emptyMarkup
-    : html`<h2>${title}</h2>
-        <ul>
-          ${items.map((item) => html`<li>${item}</li>`)}
-        </ul> `;
 
 function stepsTable({ parts }: PlanDocument): Markup {
   const rows = parts.map(
@@ -48,19 +40,7 @@ function stepsTable({ parts }: PlanDocument): Markup {
       </tr> `,
   );
   return html`<h2>Steps, in this order</h2>
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">#</th>
-          <th scope="col">What</th>
-          <th scope="col">Where</th>
-          <th scope="col" class="time">Time</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${rows}
-      </tbody>
-    </table>`;
+    ${htmlTable(["#", "What", "Where"], rows, "Time")}`;
 }
 
 function stepsInFull({ parts }: PlanDocument): Markup {
@@ -99,26 +79,22 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
       : html`<ul aria-label="${label}">
           ${items}
         </ul>`;
+  const box = (name: string, role: string): Markup => html`<li>${short.get(name) ?? name}<small>${role}</small></li>`;
+  const above = balancers.map((name) => box(name, "load balancer"));
+  const below = etcd.map((name) => box(name, "etcd"));
+  const masterBoxes = (isAfter: boolean): Markup[] =>
+    masters
+      .filter(({ leaves }) => !isAfter || !leaves)
+      .map(({ name, leaves, etcd }) => {
+        const has = etcd === "none" ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
+        return html`<li class="${leaves ? "leaves" : "stays"}">
+          ${short.get(name) ?? name}<small>${has}${leaves ? ", leaves" : ""}</small>
+        </li>`;
+      });
   const drawn = (when: string, isAfter: boolean): Markup =>
     html`<figure>
       <figcaption>${when}</figcaption>
-      ${row(
-        "Load balancers",
-        balancers.map((name) => html`<li>${short.get(name) ?? name}<small>load balancer</small></li>`),
-      )}${row(
-        "Masters",
-        masters
-          .filter(({ leaves }) => !isAfter || !leaves)
-          .map(({ name, leaves, etcd }) => {
-            const has = etcd === "none" ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
-            return html`<li class="${leaves ? "leaves" : "stays"}">
-              ${short.get(name) ?? name}<small>${has}${leaves ? ", leaves" : ""}</small>
-            </li>`;
-          }),
-      )}${row(
-        "Hosts of etcd",
-        etcd.map((name) => html`<li>${short.get(name) ?? name}<small>etcd</small></li>`),
-      )}
+      ${row("Load balancers", above)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", below)}
     </figure> `;
   const changes = masters.some(({ leaves }) => leaves);
   return html`<div class="cluster" role="group" aria-label="${title}: the cluster">

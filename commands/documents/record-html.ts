@@ -1,10 +1,10 @@
 /** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
 import { shortNames } from "../../providers/pages/layout.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
 import { whoRan } from "../../providers/remote/record/show.ts";
+import { escapeControls } from "../../providers/text/quote.ts";
 import type { RecordProof } from "../recorded-lines.ts";
-import { type Markup, html, emptyMarkup, htmlPage } from "./html.ts";
+import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 /** A copy that a run has taken, as its manifest tells. */
 export interface RunBackup {
@@ -86,42 +86,17 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
       </tbody>
     </table>
     <h3>Steps of ${run.run}</h3>
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">At</th>
-          <th scope="col">Host</th>
-          <th scope="col">What</th>
-          <th scope="col">Result</th>
-          <th scope="col" class="time">Time</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${steps}
-      </tbody>
-    </table>`;
+    ${htmlTable(["At", "Host", "What", "Result"], steps, "Time")}`;
 }
+
+const backupRow = ({ host, archive, sha256, bytes }: RunBackup): Markup =>
+  html`<tr>
+    <th scope="row">${host}</th>
+    <td>${archive}</td>
+    <td><code>${sha256}</code></td>
+    <td class="time">${bytes}</td>
+  </tr> `;
 
 const backupsTable = (backups: readonly RunBackup[]): Markup =>
   html`<h2>Backups</h2>
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">Host</th>
-          <th scope="col">File</th>
-          <th scope="col">SHA-256</th>
-          <th scope="col" class="time">Bytes</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${backups.map(
-          ({ host, archive, sha256, bytes }) =>
-            html`<tr>
-              <th scope="row">${host}</th>
-              <td>${archive}</td>
-              <td><code>${sha256}</code></td>
-              <td class="time">${bytes}</td>
-            </tr> `,
-        )}
-      </tbody>
-    </table>`;
+    ${htmlTable(["Host", "File", "SHA-256"], backups.map(backupRow), "Bytes")}`;

@@ -2,8 +2,8 @@
 import { keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
 import { findKnownKeys, lookupName } from "../../providers/remote/ssh/known-hosts.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
-import { askToConfirm } from "../confirmed.ts";
 import { runCommand } from "../../tools/needs.ts";
+import { askToConfirm } from "../command-line.ts";
 
 export interface ScanTarget {
   readonly name: string;

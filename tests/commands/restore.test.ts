@@ -14,6 +14,14 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { restoreOptions } from "../../commands/restore.ts";
+import {
+  passphraseVariable,
+  readStackConfig,
+  settingsFromConfig,
+  settingsInState,
+  stackFile,
+} from "../../commands/stack-settings.ts";
 import type { ArchiveEntry } from "../../providers/archive/archive-entries.ts";
 import { hashFile, manifestPath } from "../../providers/archive/remote/local-archive.ts";
 import { plainTar } from "../../providers/archive/remote/open-archive.ts";
@@ -21,9 +29,6 @@ import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
 import type { Settings } from "../../providers/settings.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
-import { restoreOptions } from "../../commands/restore.ts";
-import { settingsInState } from "../../commands/settings-in-state.ts";
-import { readStackConfig, passphraseVariable, settingsFromConfig, stackFile } from "../../commands/stack-settings.ts";
 import { type Sshd, startSshd, testUser } from "../remote/sshd.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-tool-")));

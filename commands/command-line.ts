@@ -1,0 +1,31 @@
+/** What the commands share: their options, their output, and a question at the terminal. */
+import { writeFileSync } from "node:fs";
+import { createInterface } from "node:readline/promises";
+import { Refusal, messageOf } from "../providers/text/refusal.ts";
+
+export const textOption = { type: "string" } as const;
+export const flagOption = { type: "boolean", default: false } as const;
+export const stackOptions = { stack: textOption, "config-file": textOption };
+
+/** Runs a reader of options. @throws Refusal with its error, followed by the usage */
+export function withUsage<T>(usage: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw new Refusal("usage", `${messageOf(error)}\n${usage}`);
+  }
+}
+
+/** @param output the value of `--output` */
+export function printOrWrite(text: string, output: string | undefined): void {
+  if (output === undefined) process.stdout.write(text);
+  else writeFileSync(output, text);
+}
+
+/** Whether the question was answered with yes; stdin must be a terminal. */
+export async function askToConfirm(question: string): Promise<boolean> {
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await terminal.question(`${question} (yes/no) `);
+  terminal.close();
+  return /^y(es)?$/i.test(answer.trim());
+}

@@ -234,7 +234,7 @@ export function configuredValue(text: string | undefined): unknown {
  * @throws Refusal with one line for each thing that is wrong
  */
 export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings {
-  const set = Object.fromEntries(Object.entries(raw).filter(([, value]) => value !== undefined && value !== null));
+  const set = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
   const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set };
   const result = settingsSchema.safeParse(given);
   const wrong = result.success

@@ -18,7 +18,7 @@ import { decideRemovals } from "../providers/openshift/etcd/quorum.ts";
 import { HaproxyConfig } from "../providers/openshift/haproxy/config.ts";
 import { canSetState } from "../providers/openshift/haproxy/switch.ts";
 import { type ServiceFacts, isReachable } from "../providers/openshift/host/facts.ts";
-import { type Role, addressesOf, asMasters, withRole } from "../providers/openshift/host/roles.ts";
+import { type Role, addressesOf, asMasters, stayingMasters } from "../providers/openshift/host/roles.ts";
 import { planEndpoints, withdrawCommands } from "../providers/service-endpoints/plan.ts";
 import type { Settings } from "../providers/settings.ts";
 import { planStaticPods } from "../providers/static-pods/plan.ts";
@@ -842,7 +842,7 @@ describe("several leave: the dead before the living, the leader last", () => {
         removals.map(({ member }) => member),
         order.map(memberIdOf),
       );
-      const view = world.hosts[Object.keys(withRole(change.stays, "master"))[0] ?? ""];
+      const view = world.hosts[stayingMasters(change)[0] ?? ""];
       assert.ok(isReachable(view) && view.etcd !== undefined);
       const members = observedMembers(world, change, view.etcd);
       assert.deepEqual(

@@ -1,7 +1,8 @@
-/** Pure: how a cluster stands, and which of its masters could be retired now. */
+/** How a cluster stands, and which of its masters could be retired now. */
 import { z } from "zod";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { filterKeys } from "../../providers/collections.ts";
 import { changeFromInputs } from "../../providers/lifecycle/change-from-inputs.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
@@ -52,7 +53,7 @@ export type RetirementAnswer = z.infer<typeof answerSchema>;
 
 /** The change that retires one master of the configuration. */
 export function retirementOf(name: string, settings: Settings): Change {
-  const masters = Object.fromEntries(Object.entries(settings.masters).filter(([other]) => other !== name));
+  const masters = filterKeys(settings.masters, (other) => other !== name);
   const [news, olds] = [{ masters: addressesOf(masters) }, { masters: addressesOf(settings.masters) }];
   return changeFromInputs(preflight, { ...settings, masters }, news, olds);
 }

@@ -1,4 +1,4 @@
-/** Pure: the texts of a new project's files. */
+/** The texts of a new project's files. */
 import type { AnsibleLogIn, InventoryGroup } from "./hosts.ts";
 
 /** Pulumi.yaml. @param backend where the state lies, unless pulumi knows that already */

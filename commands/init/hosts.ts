@@ -1,4 +1,5 @@
-/** Pure: the hosts of a cluster as its Ansible inventory tells them, and their addresses once they were asked. */
+/** The hosts of a cluster as its Ansible inventory tells them, and their addresses once they were asked. */
+import { filterKeys } from "../../providers/collections.ts";
 import type { ClusterNode } from "../../providers/openshift/cluster/facts.ts";
 import { canonicalAddress, isIpLiteral } from "../../providers/openshift/host/addresses.ts";
 import type { Inventories } from "../../providers/openshift/inventory/files.ts";
@@ -32,7 +33,7 @@ export function logInFromInventory(inventories: Pick<Inventories, "resolved">, n
 
 /** Where a host's log-in differs from the common one. */
 export const logInDifferences = (its: AnsibleLogIn, common: AnsibleLogIn): AnsibleLogIn =>
-  Object.fromEntries(Object.entries(its).filter(([key, value]) => value !== common[key as keyof AnsibleLogIn]));
+  filterKeys({ ...its }, (key, value) => value !== common[key as keyof AnsibleLogIn]);
 
 /** A host of the inventory. */
 export interface InventoryHost {

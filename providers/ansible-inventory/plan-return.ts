@@ -4,7 +4,7 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, type KnownHosts, identityOf } from "../openshift/host/identity.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import type { FirstOfGroup } from "../openshift/inventory/edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
 import {
@@ -36,7 +36,7 @@ export const missingMasters = (inventory: InventoryFacts, change: KnownHosts): s
 
 /** @throws Refusal */
 function mastersNotListed(texts: InventoryTexts, change: KnownHosts): string[] {
-  const masters = Object.keys(withRole(change.stays, "master"));
+  const masters = stayingMasters(change);
   const hosts = masters.map((name) => identityOf(name, change));
   const listed = hostsInGroupOrder(texts.read(), "masters", hosts);
   return masters.filter((name) => !listed.includes(name));

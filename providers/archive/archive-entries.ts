@@ -1,4 +1,4 @@
-/** Pure: what an archive holds, as its manifest lists it. */
+/** What an archive holds, as its manifest lists it. */
 
 /** One entry of an archive. */
 export interface ArchiveEntry {

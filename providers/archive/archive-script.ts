@@ -1,12 +1,12 @@
 /**
- * Pure: the scripts that pack a master's files (vendor's 5.2.1.1 and 5.2.1.2) on its host, and the readers of what they print.
+ * The scripts that pack a master's files (vendor's 5.2.1.1 and 5.2.1.2) on its host, and the readers of what they print.
  * `prepareScript` counts, lists the packages and announces a size; `streamScript` runs tar once, for the host's own copy and for
  * standard output at the same time.
  */
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { BackupEnding, BackupPlace } from "./names.ts";
-import { tarAttributesShell, beginShell, resumeShell } from "./shell.ts";
+import { beginShell, resumeShell, tarAttributesShell } from "./shell.ts";
 
 /** What goes into an archive, with the vendor's layout: `etc/origin/…`. */
 export interface ArchiveContent {

@@ -1,5 +1,6 @@
-/** Pure: which certificate authorities a verified archive of a master holds, from the manifest beside it. */
+/** Which certificate authorities a verified archive of a master holds, from the manifest beside it. */
 import { createHash } from "node:crypto";
+import { sumOf } from "../collections.ts";
 import { largestTree } from "../openshift/master/authority-shell.ts";
 import type { AuthorityFacts } from "../openshift/master/facts.ts";
 import { type ArchiveEntry, serialFiles, withoutSelfLinks } from "./archive-entries.ts";
@@ -81,7 +82,7 @@ function treeOf(index: Index, root: string): { digest: string; members: string[]
   const outside = entries.flatMap(({ type, target = "" }) => (type === "link" && !inside(target) ? [target] : []));
   const members = [...folders, ...new Set(outside)];
   if (entries.some(({ type }) => !["file", "folder", "link"].includes(type))) return { digest: "links", members };
-  if (entries.reduce((sum, { size }) => sum + size, 0) > largestTree) return { digest: "large", members };
+  if (sumOf(entries, ({ size }) => size) > largestTree) return { digest: "large", members };
   const files = entries
     .filter(({ type }) => type !== "folder")
     .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(index, path) }))

@@ -1,4 +1,4 @@
-/** Pure: the names of a run's backups. No part of them comes from the host. */
+/** The names of a run's backups. No part of them comes from the host. */
 import { Refusal } from "../text/refusal.ts";
 
 /** What names a set: one run on one day. */

@@ -1,5 +1,5 @@
 /**
- * Pure: the pieces of shell that all backup scripts share, with the variables $folder, $part and $work. A script that fails says why in
+ * The pieces of shell that all backup scripts share, with the variables $folder, $part and $work. A script that fails says why in
  * its last line on stderr, and removes what it wrote. A backup gets its final name only in `sealScript`, when the copies here and on
  * the host are verified.
  */

@@ -5,6 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import type { ArchivedAuthority, AuthorityName } from "../archive/archived-authority.ts";
+import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
@@ -192,7 +193,7 @@ function neededHandOvers(
   const keepers = keepersOf(change, name);
   const staying = order.filter((host) => host in keepers);
   const first = staying[0];
-  if (first === undefined || Object.keys(change.leaves).length === 0) return [];
+  if (first === undefined || nobodyLeaves(change)) return [];
   const newest = (host: string) =>
     newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
   const isAsNew = (holding: Holding | undefined) =>

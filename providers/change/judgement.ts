@@ -27,12 +27,7 @@ export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<J
   left: parts.flatMap(({ left = [] }) => left),
 });
 
-export const hostNamesIn = (hosts: object): string[] => Object.keys(hosts);
-
-/** What is refused here another check tells. Anything else that is thrown is a fault of the program, and no check passes for that. */
-export const orNothing = unlessRefused;
-
-export const trueUnlessRefused = (ask: () => boolean): boolean => orNothing(ask) ?? true;
+export const trueUnlessRefused = (ask: () => boolean): boolean => unlessRefused(ask) ?? true;
 
 export function refusalsFrom(ask: () => unknown): Refusal[] {
   try {

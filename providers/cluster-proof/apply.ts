@@ -1,7 +1,7 @@
 /** Checks after the last restart that the cluster works as before. It reports, and never fails the run. */
 import { type StepContext, askForOutput, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "./facts.ts";
 import { type ClusterProof, mostProofSeconds } from "./plan.ts";
@@ -15,7 +15,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
   const names = new Map(
     Object.entries(change.called ?? {}).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
-  const masters = Object.keys(withRole(change.stays, "master"));
+  const masters = stayingMasters(change);
   const started = Date.now();
   let [proof, questions] = [noProgress, 0];
   const troubles = await waitForAnswer(

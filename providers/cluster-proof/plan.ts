@@ -3,7 +3,7 @@ import { nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -25,7 +25,7 @@ export const mostProofSeconds = 120;
 
 /** One step, when somebody leaves. It changes nothing. */
 export function planProof(world: World, change: Change): Step[] {
-  const [host] = Object.keys(withRole(change.stays, "master"));
+  const [host] = stayingMasters(change);
   if (nobodyLeaves(change) || host === undefined) return [];
   const since = Math.max(0, ...stayingMasters(change).map((name) => startOfApi(world, name)));
   const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${mostProofSeconds} s at most; nothing is changed`;

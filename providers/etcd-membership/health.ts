@@ -1,5 +1,5 @@
 /** Reasons besides the quorum against removing a member: differing data, expiring certificates, silent members. */
-import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../change/judgement.ts";
+import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../openshift/etcd/member-survey.ts";
@@ -9,7 +9,7 @@ import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { etcdCertificatePaths } from "../openshift/master/certificates.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, unlessRefused } from "../text/refusal.ts";
 
 /** A staying host's certificate is refused with fewer than `leastDays` left, and noted with fewer than `fewDays`. */
 const leastDays = 7;
@@ -19,8 +19,8 @@ const day = 86_400;
 /** Refuses only while a member is still to be removed; expiring certificates are noted in any case. */
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
-  const observed = view && orNothing(() => observedMembers(world, change, view.etcd));
-  const ending = hostNamesIn(withRole(change.stays, "master", "etcd")).flatMap((name) =>
+  const observed = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  const ending = Object.keys(withRole(change.stays, "master", "etcd")).flatMap((name) =>
     endingCertificates(name, world.hosts[name], hasRole(change.stays, name, "etcd")),
   );
   const short = ending.filter(({ days }) => days !== undefined && days < leastDays);
@@ -56,7 +56,7 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
   const ambiguous = refusalsFrom(() => observedMembers(world, change, view.etcd));
   if (ambiguous.length > 0) return ambiguous;
   const members = observedMembers(world, change, view.etcd);
-  const { reasons } = decideRemovals({ members, leaving: hostNamesIn(change.leaves), acknowledge, planned });
+  const { reasons } = decideRemovals({ members, leaving: Object.keys(change.leaves), acknowledge, planned });
   const { refusals = [], passing = [] } = etcdHealth(world, change, undefined);
   return [...reasons, ...refusals, ...passing];
 }

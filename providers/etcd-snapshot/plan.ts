@@ -7,7 +7,7 @@ import { ownEndpoint } from "../openshift/etcd/manifest.ts";
 import { clientUrl } from "../openshift/etcd/shell.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { hasRole, isEtcdApart, withRole } from "../openshift/host/roles.ts";
+import { hasRole, isEtcdApart, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { Unanswered, refusedAt } from "../text/refusal.ts";
 
 declare module "../change/step.ts" {
@@ -34,10 +34,7 @@ export const planSnapshot: Planner = (world, change) => {
   if (best === undefined) throw new Unanswered("no healthy surviving etcd member to take a snapshot of");
   const { endpoint, named } = snapshotEndpoint(best.host, world, change);
   const v2 =
-    best.etcd.v2 ||
-    Object.keys(withRole(change.stays, "master")).some(
-      (host) => stayingMasterFacts(world, host).flanneld !== undefined,
-    );
+    best.etcd.v2 || stayingMasters(change).some((host) => stayingMasterFacts(world, host).flanneld !== undefined);
   const leaving = Object.keys(withRole(change.leaves, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
     return facts !== undefined && (facts.files.etcdConf !== undefined || !isEtcdApart(change.stays));

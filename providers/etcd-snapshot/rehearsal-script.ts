@@ -1,5 +1,5 @@
 /**
- * Pure: the script that restores a snapshot into a scratch etcd of one member and counts its keys. It is the same on the machine
+ * The script that restores a snapshot into a scratch etcd of one member and counts its keys. It is the same on the machine
  * that runs pulumi and on a rehearsal host: a POSIX sh that gets the snapshot by standard input, needs no network, and leaves
  * nothing. The scratch etcd holds every secret of the cluster, so nobody else may come near it: it listens on unix sockets in a
  * folder that only its owner enters.

@@ -4,9 +4,9 @@ import { fileEditStep, fileWithoutLeaving, nobodyEverLeft, stayingMasterFacts } 
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
-import { type FileFacts, type ServiceFacts, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type FileFacts, type ServiceFacts, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import type { NodeFacts } from "../openshift/master/facts.ts";
 import { dropEndpoint } from "../openshift/master/flanneld.ts";
 import { restartAloneCommand } from "./restart-script.ts";
@@ -34,11 +34,11 @@ export function flannelNotWell(step: Step<"restart-flannel">, world: World): str
 /** The staying masters one after the other, then all reachable nodes side by side. */
 export const planFlannel: Planner = (world, change) => {
   if (nobodyEverLeft(change)) return [];
-  const masters = Object.keys(withRole(change.stays, "master")).flatMap((host) => {
+  const masters = stayingMasters(change).flatMap((host) => {
     const { files, flanneld } = stayingMasterFacts(world, host);
     return flannelSteps(change, host, files.flanneld, flanneld);
   });
-  const nodes = typedEntries(world.nodes).flatMap(([host, facts]) =>
+  const nodes = Object.entries(world.nodes).flatMap(([host, facts]) =>
     isReachable<NodeFacts>(facts) ? flannelSteps(change, host, facts.flanneldFile, facts.flanneld) : [],
   );
   return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];

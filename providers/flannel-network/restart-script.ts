@@ -3,7 +3,7 @@
  * along; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
  * Restart=on-failure would (service_enter_restart), so retries are off meanwhile.
  */
-import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
+import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
 
@@ -41,7 +41,7 @@ export interface RestartVerdict {
 /** Judges the answer of `restartAloneScript`. */
 export function judgeRestart(stdout: string, units: readonly string[]): RestartVerdict {
   const parts = answerParts(stdout);
-  const text = (name: string) => Buffer.from(parts.get(name)?.bytes ?? []).toString("utf8");
+  const text = (name: string) => partUtf8(parts.get(name));
   const [before, after] = [unitStates(text("before")), unitStates(text("after"))];
   const untold = units.filter((unit) => !before.has(unit) || !after.has(unit));
   if (untold.length > 0)

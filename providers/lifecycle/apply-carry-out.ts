@@ -168,7 +168,7 @@ const secondsToAnswer = 20;
 
 /** After a failure: how the cluster stands, and what comes next. Empty where nobody reads it. */
 export async function clusterAfterFailure(session: Session, change: Change): Promise<string> {
-  if (!session.telling.voice.isHeard) return "";
+  if (!session.pages.log.hasEngine) return "";
   session.forget();
   const standing = await Promise.race([
     session

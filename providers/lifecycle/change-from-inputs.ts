@@ -67,7 +67,7 @@ export function changeFromInputs(
 }
 
 const onlyForHosts = <T>(all: Readonly<Record<string, T>>, hosts: object): Record<string, T> =>
-  Object.fromEntries(Object.entries(all).filter(([name]) => name in hosts));
+  filterKeys(all, (name) => name in hosts);
 
 /** What else a state keeps of the hosts that left: how they were called, and how they were reached. */
 export function rememberedOfHosts({ retired = {}, called = {}, logIns = {} }: Change, olds: Inputs): Inputs {
@@ -75,7 +75,7 @@ export function rememberedOfHosts({ retired = {}, called = {}, logIns = {} }: Ch
     called: { ...onlyForHosts(rememberedHostNames(olds["called"]), retired), ...called },
     logIns: { ...onlyForHosts(rememberedLogIns(olds["logIns"]), retired), ...logIns },
   };
-  return Object.fromEntries(Object.entries(kept).filter(([, hosts]) => Object.keys(hosts).length > 0));
+  return filterKeys(kept, (_key, hosts) => Object.keys(hosts).length > 0);
 }
 
 /** JSON with sorted keys: maps are equal whatever their order. */

@@ -36,7 +36,7 @@ const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 
 /** @throws Refusal when `--target` or `--exclude` skipped earlier resources, and with them checks or backups */
 export function requireWholeRun(session: Session, label: string): void {
-  if (!session.telling.voice.isHeard || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
+  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
   const labels = declaredResources(session.settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
   const missing = labels.slice(0, labels.indexOf(label)).filter((earlier) => !session.learnt.checked.includes(earlier));
   if (missing.length > 0)

@@ -17,13 +17,13 @@ export class EngineLog {
     this.command = engineCommand() ?? { diff: false, refreshes: false, terminal: false };
   }
 
-  get isHeard(): boolean {
+  get hasEngine(): boolean {
     return this.#engine !== undefined;
   }
 
   /** Every detail is shown: without an engine, or with `--diff`. */
-  get tellsAll(): boolean {
-    return !this.isHeard || this.command.diff;
+  get showsAll(): boolean {
+    return !this.hasEngine || this.command.diff;
   }
 
   /**
@@ -32,7 +32,7 @@ export class EngineLog {
    * @param label names the resource where there is no row
    */
   now(urn: string | undefined, label: string, text: string): void {
-    if (!this.isHeard) printLines(label, text);
+    if (!this.hasEngine) printLines(label, text);
     else if (this.command.diff) void this.#log("", withLabel(label, text), false);
     else if (urn !== undefined) void this.#log(urn, rowText(text.trim().split("\n")[0] ?? ""), true);
   }
@@ -40,7 +40,7 @@ export class EngineLog {
   /** Logs a text that stays; the engine shows it last, beside the stack. */
   async page(text: string): Promise<void> {
     if (text === "") return;
-    if (!this.isHeard) printLines("", text);
+    if (!this.hasEngine) printLines("", text);
     else
       for (let from = 0; from < text.length; from += longestMessage)
         await this.#log("", text.slice(from, from + longestMessage), false);

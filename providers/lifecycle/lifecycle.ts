@@ -10,6 +10,7 @@ import type { Judgement } from "../change/judgement.ts";
 import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
@@ -34,8 +35,8 @@ import { requireWholeRun } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import { addToRetirements, commandsSent, failureForEngine, keptOutputs } from "./outcome.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
+import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
-import type { RunPages } from "./telling.ts";
 import { hostsLeftBehind, pendingSteps, refusalOfUnshownEdit, stepsInHand } from "./unfinished-steps.ts";
 import { changeToCheck, plannedLeaving, rememberedLeaving } from "./who-leaves.ts";
 
@@ -55,8 +56,8 @@ export class Lifecycle {
     this.#session = session;
   }
 
-  get #telling(): RunPages {
-    return this.#session().telling;
+  get #pages(): RunPages {
+    return this.#session().pages;
   }
 
   #label(inputs: Inputs): string {
@@ -65,14 +66,14 @@ export class Lifecycle {
 
   /** Shows what the resource is doing. */
   #now(inputs: Inputs, text: string): void {
-    this.#telling.voice.now(urnOf(inputs), this.#label(inputs), text);
+    this.#pages.log.now(urnOf(inputs), this.#label(inputs), text);
   }
 
   /** Shows progress within a step, on a terminal or with `--diff`. */
   #within(inputs: Inputs, text: string): void {
-    const { voice } = this.#telling;
-    if (voice.tellsAll) this.#now(inputs, text);
-    else if (voice.command.terminal) this.#now(inputs, `${this.#inHand}${text.trim()}`);
+    const { log } = this.#pages;
+    if (log.showsAll) this.#now(inputs, text);
+    else if (log.command.terminal) this.#now(inputs, `${this.#inHand}${text.trim()}`);
   }
 
   get #isLast(): boolean {
@@ -89,7 +90,7 @@ export class Lifecycle {
         failures: [{ property: kind.list, reason: `${kind.list} must be a map of host name to address` }],
       };
     const session = this.#session();
-    session.telling.previews = preview === true;
+    session.pages.previews = preview === true;
     let inputs = news;
     try {
       if (kind.list in olds) session.learn(kind.learns?.(olds, session.learnt) ?? {});
@@ -100,7 +101,7 @@ export class Lifecycle {
       };
       const { world, change, judgement } = await this.#judged(ask, olds, news);
       inputs = { ...news, ...rememberedLeaving(kind, session.learnt, change) };
-      this.#telling.judged(this.#label(news), judgement);
+      this.#pages.judged(this.#label(news), judgement);
       const changed = kind.judge === undefined || preview === true ? [] : refusalsOfChangedFiles(world);
       const refusals = [...judgement.refusals, ...changed];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
@@ -109,18 +110,18 @@ export class Lifecycle {
       Object.assign(inputs, rememberedOfHosts(change, olds), kind.carry?.(world, change, news, olds));
       session.learn(kind.learns?.(inputs, session.learnt) ?? {});
       const isDue = kind.always !== true || this.#isDue(olds, news);
-      const steps = isDue || this.#telling.voice.isHeard ? this.#plan(world, change, inputs) : [];
-      this.#telling.planned(kind, this.#label(news), steps, isDue);
+      const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
+      this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
-        this.#telling.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
+        this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
       // a later resource has undone this one's work: a blocked drain puts server lines back
       const again = kind.always !== true && !this.#isDue(olds, news) && Object.keys(change.leaves).length > 0;
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
       if (this.#isLast && preview === true) {
-        const refusal = await this.#telling.showPlan(world, change, before);
+        const refusal = await this.#pages.showPlan(world, change, before);
         if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
-      } else if (this.#isLast && !this.differs(olds, inputs)) await this.#telling.showEnd(world, change, before);
+      } else if (this.#isLast && !this.differs(olds, inputs)) await this.#pages.showEnd(world, change, before);
       const files = Object.fromEntries(
         (isDue ? steps : []).flatMap((step) =>
           editsOfStep(step).map((edit) => [`${step.host}:${edit.before.path}`, edit.before.sha256]),
@@ -196,8 +197,8 @@ export class Lifecycle {
 
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = textListIn(olds["pending"]);
-    if (pending.length > 0) this.#telling.isDue(this.#label(news), pending);
-    for (const note of textListIn(olds["notes"])) this.#telling.note(note);
+    if (pending.length > 0) this.#pages.isDue(this.#label(news), pending);
+    for (const note of textListIn(olds["notes"])) this.#pages.note(note);
     return this.#changed(olds, news) || pending.length > 0 || textListIn(news["due"]).length > 0;
   }
 
@@ -226,15 +227,15 @@ export class Lifecycle {
       if (steps.length > 0) requireWholeRun(session, this.#label(news));
       const context = { session, change, learnt: session.learnt, say: (text: string) => this.#within(news, text) };
       const begin = (text: string, step?: Step) => {
-        if (step !== undefined) this.#telling.begins(step);
+        if (step !== undefined) this.#pages.begins(step);
         this.#inHand = /^\d+\/\d+ /.exec(text)?.[0] ?? "";
         this.#now(news, text);
       };
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
-      this.#telling.begun();
+      this.#pages.begun();
       const note = (step: Step, took: string) => {
         addToRetirements(record, kind, Object.keys(wanted.leaves), step, took);
-        this.#telling.done(this.#label(news), step);
+        this.#pages.done(this.#label(news), step);
       };
       const look = async () => {
         session.forget();
@@ -265,20 +266,20 @@ export class Lifecycle {
       if (progress.done.size > 0)
         this.#within(
           news,
-          this.#telling.voice.tellsAll
+          this.#pages.log.showsAll
             ? `proved; ${commandsSent(steps, before, session.connections)}`
             : `${countedNoun(progress.done.size, "step")} done and proved`,
         );
       for (const [host, why] of Object.entries(left)) {
         this.#now(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${why}`);
-        this.#telling.leftBehind(host, why);
+        this.#pages.leftBehind(host, why);
         session.record.leftBehind(kind.type, host, why);
       }
       session.record.ended(kind.type);
       if (this.#isLast) {
-        for (const { step, record: result } of progress.records) this.#telling.reported(step, result);
+        for (const { step, record: result } of progress.records) this.#pages.reported(step, result);
         const known = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
-        await this.#telling.showEnd(after.world, after.change, known);
+        await this.#pages.showEnd(after.world, after.change, known);
       }
       const at = new Date().toISOString();
       for (const retirement of Object.values(record)) retirement.at ||= at;
@@ -314,7 +315,7 @@ export class Lifecycle {
   }
 
   async #tellFault(inputs: Inputs, error: unknown): Promise<void> {
-    await this.#telling.voice.page(
+    await this.#pages.log.page(
       `${this.#label(inputs)}: its outputs are those of before, by a fault of this program (please report it): ${messageOf(error)}`,
     );
   }
@@ -333,17 +334,17 @@ export class Lifecycle {
       const undone = [...lost, ...steps.map(stepLabel)];
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
-        this.#telling.changed(this.#label(props), `drift: ${drift}`);
+        this.#pages.changed(this.#label(props), `drift: ${drift}`);
       for (const [host, why] of Object.entries(textMapIn(props["left"])))
-        this.#telling.changed(this.#label(props), `left behind by an earlier run: ${host}: ${why}`);
-      if (this.#isLast) await this.#telling.showDrift();
+        this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${why}`);
+      if (this.#isLast) await this.#pages.showDrift();
       const unreachable = [...Object.entries(world.hosts), ...Object.entries(world.balancers)].flatMap(
         ([name, facts]) => ("unreachable" in facts ? [`${name}: ${facts.unreachable}`] : []),
       );
       const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props);
       const carried = kind.carry?.(world, change, props, props) ?? {};
       return {
-        ...Object.fromEntries(Object.entries(props).filter(([key]) => key !== "notes")),
+        ...filterKeys(props, (key) => key !== "notes"),
         ...facts,
         ...carried,
         pending: [...new Set([...textListIn(props["pending"]), ...undone])],

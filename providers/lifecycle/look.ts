@@ -18,13 +18,7 @@ import { clusterProbe } from "../openshift/cluster/probe.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
 import { type BalancerFacts, balancerFacts } from "../openshift/haproxy/facts.ts";
 import { balancerProbe, balancerProbeOptions } from "../openshift/haproxy/probe.ts";
-import {
-  type HostAddresses,
-  type Unreachable,
-  clockDifference,
-  isReachable,
-  typedEntries,
-} from "../openshift/host/facts.ts";
+import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { identityOf, nodeNameOf, nodeNames } from "../openshift/host/identity.ts";
 import { type ClusterHosts, addressesOf, allWithRole, withRole } from "../openshift/host/roles.ts";
@@ -123,10 +117,9 @@ export class CachedLooks {
     ]);
     const first = { ...seenBefore, nodes };
     const named = withSeenNames(first, change);
-    const left = Object.fromEntries(
-      Object.entries(change.leaves).filter(
-        ([name, host]) => begun.has(name) && isLeftInCluster(first, { ...named, leaves: { [name]: host } }),
-      ),
+    const left = filterKeys(
+      change.leaves,
+      (name, host) => begun.has(name) && isLeftInCluster(first, { ...named, leaves: { [name]: host } }),
     );
     const base = {
       ...first,
@@ -137,7 +130,7 @@ export class CachedLooks {
       asks.map((extra) => this.#fresh(`${extra} ${key}`, () => extras[extra](this.#session, base, known))),
     );
     const world = Object.assign({ ...base }, ...more) as World;
-    const leaves = Object.fromEntries(Object.entries(change.leaves).filter(([name]) => name in world.hosts));
+    const leaves = filterKeys(change.leaves, (name) => name in world.hosts);
     return { world, change: { ...known, leaves } };
   }
 
@@ -157,7 +150,7 @@ export class CachedLooks {
   }
 
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
-    const now = Object.fromEntries(typedEntries(addressesOf(change.leaves)).filter(([name]) => !begun.has(name)));
+    const now = filterKeys(addressesOf(change.leaves), (name) => !begun.has(name));
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
       this.hosts({ ...withRole(change.stays, "master", "etcd"), ...now }),
       this.#balancers(change),

@@ -1,8 +1,9 @@
 /** What the state keeps of a resource's update, whether it succeeded or failed. */
 import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
+import { filterKeys, sumOf } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
-import type { Inputs, ResourceKind, Outputs } from "./resource-definition.ts";
+import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 
 /** Up to so many hosts, commands are counted for each. */
 const mostNamed = 20;
@@ -18,7 +19,7 @@ export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
 /** The new inputs and the last known facts; inputs that are no longer declared are dropped. */
 export const keptOutputs = ({ also = [] }: Pick<ResourceKind, "also">, news: Inputs, olds: Outputs): Outputs => ({
-  ...Object.fromEntries(Object.entries(olds).filter(([key]) => !renewedKeys.has(key) && !also.includes(key))),
+  ...filterKeys(olds, (key) => !renewedKeys.has(key) && !also.includes(key)),
   ...news,
 });
 
@@ -33,7 +34,7 @@ export function commandsSent(
   );
   const each =
     sent.length > mostNamed
-      ? `${sent.reduce((sum, [, n]) => sum + n, 0)} on ${sent.length} hosts`
+      ? `${sumOf(sent, ([, n]) => n)} on ${sent.length} hosts`
       : sent.map(([host, n]) => `${host} ${n}`).join(", ");
   return `commands: ${each}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }

@@ -19,7 +19,7 @@ import { Connections } from "../remote/ssh/connections.ts";
 import type { LogInSettings, Settings } from "../settings.ts";
 import { Interruption } from "./interruption.ts";
 import { type ChangedFacts, CachedLooks } from "./look.ts";
-import { RunPages } from "./telling.ts";
+import { RunPages } from "./run-pages.ts";
 
 /** Seconds after which a connection that nobody uses is closed. */
 const idleSeconds = 120;
@@ -28,13 +28,13 @@ export class Session {
   readonly settings: Settings;
   readonly connections: Connections;
   readonly record: RunRecord;
-  readonly telling: RunPages;
+  readonly pages: RunPages;
   readonly interruption = new Interruption(
     () => {
       // the engine asks the same when all is done
       if (this.#steps === 0) return;
       this.record.interrupt();
-      void this.telling.interrupted();
+      void this.pages.interrupted();
     },
     () => this.record.interrupt(),
   );
@@ -51,8 +51,8 @@ export class Session {
 
   constructor(settings: Settings) {
     this.settings = settings;
-    this.telling = new RunPages(this.archive);
-    const say = (text: string): void => void this.telling.voice.page(text);
+    this.pages = new RunPages(this.archive);
+    const say = (text: string): void => void this.pages.log.page(text);
     this.record = new RunRecord(this.archive, this.run, say);
     armFaults(settings.lab);
     this.#watchEngine();

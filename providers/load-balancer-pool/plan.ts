@@ -28,9 +28,9 @@ import {
   switchableLines,
 } from "../openshift/haproxy/switch.ts";
 import { canonicalAddress, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
-import { type FileReplacement, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { allWithRole, withRole } from "../openshift/host/roles.ts";
+import { allWithRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal, refusedAt, unlessRefused } from "../text/refusal.ts";
@@ -90,7 +90,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
 /** A name that resolves to a leaving host and to others: neither keeping nor dropping its line would be right. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
-  for (const [name, address] of typedEntries(withRole(change.leaves, "master"))) {
+  for (const [name, address] of Object.entries(withRole(change.leaves, "master"))) {
     const addresses = addressesAtBalancer(facts, address);
     for (const { file, line, section, address: written } of lines) {
       const resolved = facts.aliases[addressPart(written).toLowerCase()] ?? [];
@@ -188,8 +188,8 @@ function hasUnloadedEdit(world: World, balancer: string): boolean {
 /** Masters that stay and work, of which a pool has lost a line that can be put back. */
 function mastersWithLostLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
   const facts = world.balancers[balancer];
-  if (typedEntries(knownLines).length === 0 || !isReachable(facts) || facts.config.files.length === 0) return [];
-  return Object.keys(withRole(change.stays, "master")).filter((name) => {
+  if (Object.entries(knownLines).length === 0 || !isReachable(facts) || facts.config.files.length === 0) return [];
+  return stayingMasters(change).filter((name) => {
     const master = world.hosts[name];
     if (!isReachable(master) || !master.readiness.ready) return false;
     return withLostLines(facts.config, facts, knownLines, name, change) !== facts.config;
@@ -214,7 +214,7 @@ function withLostLines(
 export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return [];
-  return Object.keys(withRole(change.stays, "master")).flatMap((name) => {
+  return stayingMasters(change).flatMap((name) => {
     const identity = identityAtBalancer(facts, name, change);
     try {
       restoreHostServers(facts.config, knownLines, identity);
@@ -248,7 +248,7 @@ const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, se
 
 /** API servers of the masters that stay and take traffic. */
 const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change): PoolServer[] =>
-  Object.keys(withRole(change.stays, "master")).flatMap((name) =>
+  stayingMasters(change).flatMap((name) =>
     apiLines(config, identityAtBalancer(facts, name, change))
       .filter((entry) => !entry.disabled && !entry.weightless)
       .map(serverOf),

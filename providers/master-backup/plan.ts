@@ -4,7 +4,7 @@ import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { destroyableCredentials } from "../retirement-report/credentials.ts";
 
@@ -27,7 +27,7 @@ export const planBackups: Planner = (world, change) =>
     ...Object.keys(withRole(change.leaves, "master")).filter(
       (name) => leavingMasterFacts(world, change, name) !== undefined,
     ),
-    ...Object.keys(withRole(change.stays, "master")),
+    ...stayingMasters(change),
   ].map((host) => backupStep(host, world, change));
 
 function backupStep(host: string, world: World, change: Change): Step {

@@ -8,7 +8,7 @@ import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/c
 import { answerParts } from "../openshift/host/framed-answers.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
 import { apiPortShell } from "../openshift/host/probe.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { redact } from "../remote/host/errors.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { quote } from "../text/quote.ts";
@@ -42,7 +42,7 @@ export async function restartMaster(context: StepContext, step: Step<"restart-ma
 
 /** Never the only ready one: another master's API must answer before this one goes. */
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
-  const others = Object.keys(withRole(context.change.stays, "master")).filter((name) => name !== node.name);
+  const others = stayingMasters(context.change).filter((name) => name !== node.name);
   if (others.length === 0) return;
   await waitForAnswer(context, "another master's API is ready", restartSeconds, async () => {
     const answers = await Promise.all(others.map((name) => askReadiness(context, name, "api")));
@@ -108,7 +108,7 @@ const takeoverSeconds = 120;
  * 10 s, so the last restart may have ended them. @param name the master whose API restarts next
  */
 export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
-  const [through = ""] = Object.keys(withRole(context.change.stays, "master"));
+  const [through = ""] = stayingMasters(context.change);
   let leases: WatchedLeases = {};
   const what = `the controllers are led before the API of ${name} restarts`;
   await waitForAnswer(context, what, takeoverSeconds, async () => {
@@ -145,7 +145,7 @@ export function lastWords(context: StepContext, name: string, port: number, most
     if (reported.length < mostReports && isNews(last, reported.at(-1) ?? "")) {
       reported.push(last);
       const after = Math.round((now - started) / 1000);
-      await context.session.telling.voice.page(
+      await context.session.pages.log.page(
         `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  mend that there; this run waits for ${most} s in all, and goes on by itself`,
       );
     }

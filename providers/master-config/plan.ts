@@ -14,7 +14,7 @@ import { leasesHeldBy } from "../openshift/cluster/leases.ts";
 import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { allWithRole, withRole } from "../openshift/host/roles.ts";
+import { allWithRole, stayingMasters } from "../openshift/host/roles.ts";
 import { clientUrls, dropMaster, dropNoProxy, isEtcdUrl, masterCountOf } from "../openshift/master/config.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { haproxiesIn } from "../settings.ts";
@@ -45,10 +45,10 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
 export const planMasterConfig: Planner = (world, change) => {
   // an API that has not read its edited file yet is restarted however long ago somebody left
   if (nobodyEverLeft(change)) return [];
-  const count = Object.keys(withRole(change.stays, "master")).length;
+  const count = stayingMasters(change).length;
   const balancers = haproxyNames(change);
   const leases = isReachable(world.cluster) ? world.cluster.controllers : {};
-  const masters = Object.keys(withRole(change.stays, "master")).toSorted(
+  const masters = stayingMasters(change).toSorted(
     (first, second) => leasesHeldBy(leases, first).length - leasesHeldBy(leases, second).length,
   );
   const plans = masters.map((host): { back: Step[]; steps: Step[] } => {
@@ -107,7 +107,7 @@ export const planMasterConfig: Planner = (world, change) => {
 
 /** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
 export const mastersOutOfPools = (world: World, change: Change): string[] =>
-  Object.keys(withRole(change.stays, "master")).flatMap((host) => {
+  stayingMasters(change).flatMap((host) => {
     const out = haproxyNames(change).filter((name) =>
       unlessRefused(() => isOutOfPool(world, change, name, host, nobodyLeaves(change))),
     );

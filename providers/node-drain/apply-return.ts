@@ -3,7 +3,7 @@ import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
-import { asMasters, withRole } from "../openshift/host/roles.ts";
+import { asMasters, stayingMasters } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
 import { type ReturningHosts, planBalancerReturn } from "./plan.ts";
@@ -78,7 +78,7 @@ async function makeSchedulable(context: StepContext, node: string, wanted: boole
     return { done: false, says: `${node} stays unschedulable, as it was before this run (${by} changes that).` };
   try {
     await permitChange(context);
-    await uncordonNode(context, Object.keys(withRole(context.change.stays, "master"))[0] ?? "", node);
+    await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
     return { done: true, says: `${node} is schedulable again.` };
   } catch (error) {
     return { done: false, says: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${by}.` };

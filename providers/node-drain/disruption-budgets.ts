@@ -1,7 +1,7 @@
 /** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
 import { clusterShell } from "../openshift/cluster/probe.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
-import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
+import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";
 
 export type Labels = ReadonlyMap<string, string>;
@@ -109,7 +109,7 @@ export function budgetFacts(stdout: string, nodes: readonly string[]): BudgetFac
   const parts = answerParts(stdout);
   const rows = (name: string, tag: string, fields: number): string[][] => {
     const part = parts.get(name);
-    const text = Buffer.from(part?.bytes ?? []).toString("utf8");
+    const text = partUtf8(part);
     if (part?.state !== 0) throw new MalformedAnswer(escapeControls(lastLines(text, 2).join(" / ")) || "no answer");
     const lines = text.split("\n").filter((line) => line !== "");
     if (lines.at(-1) !== "end") throw new MalformedAnswer("the answer was cut off");

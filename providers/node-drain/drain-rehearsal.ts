@@ -1,4 +1,4 @@
-/** What a drain would meet: which pods move, which budgets select them, and what blocks. Pure. */
+/** What a drain would meet: which pods move, which budgets select them, and what blocks. */
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";

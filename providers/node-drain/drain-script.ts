@@ -1,4 +1,4 @@
-/** Pure: how a drain is run on a host, and how finished pods are deleted before it. */
+/** How a drain is run on a host, and how finished pods are deleted before it. */
 import { masterPaths } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";
 

@@ -2,15 +2,16 @@
 import { answeredBalancer, answeredCluster, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
 import { planBalancer } from "../load-balancer-pool/plan.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import { dropHostServers, hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
 import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts";
-import { type HostAddresses, type Unknown, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type HostAddresses, type Unknown, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
-import { addressesOf, withRole } from "../openshift/host/roles.ts";
+import { addressesOf, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import type { BudgetFacts } from "./disruption-budgets.ts";
@@ -50,7 +51,7 @@ type PlannedDrain = Step<"drain">;
 export const planDrain: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
   const cluster = answeredCluster(world);
-  const through = Object.keys(withRole(change.stays, "master"))[0] ?? "";
+  const through = stayingMasters(change)[0] ?? "";
   const leaving = Object.keys(withRole(change.leaves, "node"));
   return leaving.flatMap((node, at): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
@@ -113,7 +114,7 @@ function planDrainStep(
     ...(risk("evict-bare-pods") ? ["--force"] : []),
     ...(risk("local-data") ? ["--delete-local-data"] : []),
   ];
-  const hosts = Object.fromEntries(typedEntries(addressesOf(change.leaves)).filter(([name]) => others.includes(name)));
+  const hosts = filterKeys(addressesOf(change.leaves), (name) => others.includes(name));
   const back = blocked === "leave" ? undefined : { hosts, uncordon: cordons, knownLines: world.knownLines ?? {} };
   return {
     do: "drain",
@@ -159,7 +160,7 @@ function returnInWords(
   const names = Object.keys(hosts);
   return [
     uncordon ? sh`#   oc adm uncordon ${nodeNameOf(node, change)}` : `#   ${node} stays unschedulable, as it is now`,
-    ...typedEntries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
+    ...Object.entries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
       if (entry.kind === "command")
         return [`#   ${balancer}: its pool stays without ${names.join(", ")}; only your own command can put that back`];
       return names.map((name) => {
@@ -211,7 +212,7 @@ export interface NodeStanding {
 export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
   const out: string[] = [];
   const unanswered: string[] = [];
-  for (const [balancer, { kind }] of typedEntries(change.settings.loadBalancers)) {
+  for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers)) {
     const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
     if (lines === undefined) unanswered.push(balancer);
     else if (lines === 0) out.push(balancer);
@@ -264,7 +265,7 @@ export function planBalancerReturn(
   if (!isReachable(facts)) return none(facts?.unreachable ?? "it was not looked at");
   if (facts.config.files.length === 0) return none(`its configuration could not be read (${facts.filesSeen})`);
   // only their lines are looked for; the servers of the others are proved UP besides
-  const masters = Object.fromEntries(typedEntries(world.hosts).filter(([name]) => names.includes(name)));
+  const masters = filterKeys(world.hosts, (name) => names.includes(name));
   try {
     const [step] = planBalancer(balancer, knownLines)({ ...world, hosts: masters }, change);
     const balance = step?.do === "balance" ? step : undefined;

@@ -3,7 +3,7 @@ import { answeredCluster, leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 
 declare module "../change/step.ts" {
@@ -15,7 +15,7 @@ declare module "../change/step.ts" {
 
 /** The node service first, so that nothing registers the Node again; then the Node. */
 export const planNodeRemoval: Planner = (world, change) => {
-  const through = Object.keys(withRole(change.stays, "master"))[0] ?? "";
+  const through = stayingMasters(change)[0] ?? "";
   return Object.keys(withRole(change.leaves, "node")).flatMap((node): Step[] => {
     const service = leavingMasterFacts(world, change, node)?.nodeService;
     const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);

@@ -1,4 +1,5 @@
 /** What a run has done, at its end. */
+import { sumOf } from "../collections.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
 import { countedNoun, exactDuration, labelledItems } from "./layout.ts";
 
@@ -49,7 +50,7 @@ const reportCommand = "pulumi stack output report";
 
 /** What on retired hosts still opens the cluster. */
 function credentialsIn(reports: readonly RetirementRecord[]): string[] {
-  const count = reports.reduce((sum, report) => sum + report.credentials.length, 0);
+  const count = sumOf(reports, (report) => report.credentials.length);
   if (count === 0) return [];
   const what = reports.every(({ destroyed }) => destroyed === true)
     ? "the backups and etcd's data there, when nobody needs the way back"

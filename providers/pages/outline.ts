@@ -6,7 +6,7 @@ import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { sumOf } from "../collections.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
 import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { countedNoun, shortNames } from "./layout.ts";
 
@@ -69,7 +69,7 @@ export function outlineOf(plan: Plan): Outline {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
     standing: standingAfter(world, change, leaving),
     parts,
-    seconds: parts.reduce((sum, { seconds }) => sum + seconds, 0),
+    seconds: sumOf(parts, ({ seconds }) => seconds),
     restoreFrom: last < 0 ? undefined : last + 1,
     accepted: leaving.length === 0 ? [] : change.settings.acknowledge,
   };
@@ -102,7 +102,7 @@ export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "bef
 function headline({ change, before }: Plan, leaving: readonly string[]): string {
   if (leaving.length > 0)
     return `Retire ${leaving.map((name) => `${name} (${change.leaves[name]?.address ?? ""})`).join(", ")}`;
-  const stays = Object.keys(withRole(change.stays, "master"));
+  const stays = stayingMasters(change);
   if (before === undefined) return `Adopt ${countedNoun(stays.length, "master")}: nothing is changed but the backups`;
   const joined = stays.filter((name) => !(name in before));
   return joined.length > 0 ? `Adopt ${joined.join(", ")}` : "Mend what is not as it was left";
@@ -119,7 +119,7 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
       what: "go on",
       on: first,
     };
-    const seconds = some.reduce((sum, part) => sum + secondsForSteps(part.steps, change, secondsOf), 0);
+    const seconds = sumOf(some, (part) => secondsForSteps(part.steps, change, secondsOf));
     return { brief, steps, open, seconds };
   });
 }
@@ -134,7 +134,7 @@ const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (ste
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
   if (leaving.length === 0) return standingNow(world, change);
-  const stay = Object.keys(withRole(change.stays, "master")).length;
+  const stay = stayingMasters(change).length;
   const etcd = etcdNow(world, change);
   const masters = `masters ${stay + leaving.length} → ${stay}`;
   if (etcd === undefined) return masters;

@@ -1,5 +1,6 @@
 /** The backups need room on the hosts and on this machine, and a usable key if they are encrypted. */
-import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
+import type { PreflightCheck } from "../change/judgement.ts";
+import { sumOf } from "../collections.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { allWithRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -9,13 +10,13 @@ const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 /** Asks for twice the room needed: on each host that is backed up, and here for the copies of all. */
 export const checkBackupRoom: PreflightCheck = (world, change) => {
   const { archive, directory } = change.settings.backup;
-  const needs = hostNamesIn(allWithRole(change, "master", "etcd")).flatMap((name) => {
+  const needs = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts)) return [];
     const data = facts.etcd?.status?.dbSize ?? 0;
     return [{ name, free: facts.freeForBackup, need: 2 * facts.backupNeed + 2 * data, files: facts.backupNeed, data }];
   });
-  const here = 2 * (needs.reduce((sum, host) => sum + host.files, 0) + Math.max(0, ...needs.map((host) => host.data)));
+  const here = 2 * (sumOf(needs, (host) => host.files) + Math.max(0, ...needs.map((host) => host.data)));
   const { freeForArchive, keyFlaw } = world.local;
   const refusals: Refusal[] = [];
   const requireRoom = (name: string, folder: string, free: number | undefined, need: number, or = ""): void => {

@@ -1,11 +1,10 @@
 /** Staying hosts that are broken. Each gets one refusal; other checks keep quiet about its consequences. */
-import { hostNamesIn, orNothing } from "../change/judgement.ts";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, decideRemovals } from "../openshift/etcd/quorum.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { isEtcdApart, withRole } from "../openshift/host/roles.ts";
-import { missingRisks } from "../text/refusal.ts";
+import { missingRisks, unlessRefused } from "../text/refusal.ts";
 
 /** By declared name. */
 export interface BrokenHosts {
@@ -18,7 +17,7 @@ export interface BrokenHosts {
 
 export function brokenHosts(world: World, change: Change): BrokenHosts {
   const among = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
-    new Set(hostNamesIn(hosts).filter((name) => isBroken(world.hosts[name])));
+    new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
   return {
     silent: among(withRole(change.stays, "master", "etcd"), (facts) => !isReachable(facts)),
     etcd: among(withRole(change.stays, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
@@ -43,7 +42,7 @@ export function orRetireInstead(world: World, change: Change, before: HostAddres
   const broken = brokenHosts(world, change);
   const some = [...broken.etcd];
   const view = stayingEtcd(world, change);
-  const members = view && orNothing(() => observedMembers(world, change, view.etcd));
+  const members = view && unlessRefused(() => observedMembers(world, change, view.etcd));
   if (members === undefined || isEtcdApart(change.stays) || some.some((name) => before?.[name] === undefined))
     return "";
   const reasonsWith = (acknowledge: readonly string[]) =>

@@ -8,7 +8,8 @@ import {
   keepersOf,
 } from "../certificate-authority/keeper.ts";
 import { refuseDistrusted, refuseHandOver } from "../certificate-authority/objections.ts";
-import { type PreflightCheck, hostNamesIn, joinJudgements } from "../change/judgement.ts";
+import { type PreflightCheck, joinJudgements } from "../change/judgement.ts";
+import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
@@ -35,7 +36,7 @@ function refuseLostAuthority(world: World, change: Change, { name, held, holder 
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
   const { what } = authorityDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
-  return hostNamesIn(change.leaves)
+  return Object.keys(change.leaves)
     .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
     .map((host) => {
       const encrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
@@ -60,9 +61,9 @@ function authorityCustodyNotes(world: World, change: Change, custody: Custody): 
   const { order, holder, name } = custody;
   const staying = keepersOf(change, name);
   const { what, group } = authorityDetails[name];
-  const nobody = hostNamesIn(change.leaves).length === 0;
+  const nobody = nobodyLeaves(change);
   const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
-  const unanswered = hostNamesIn(change.leaves).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const unanswered = Object.keys(change.leaves).find((host) => !isReachable(world.hosts[host]) && host === first);
   const isLost =
     name === "etcd" && holder === undefined && custody.held.length === 0 && !nobody && isLossAccepted(change);
   const notes = isLost ? [newAuthorityNote] : [];

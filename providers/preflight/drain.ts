@@ -1,5 +1,5 @@
 /** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet, storage. */
-import { type Judgement, type PreflightCheck, hostNamesIn, joinJudgements } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import {
   budgetInWords,
@@ -20,7 +20,7 @@ import { Refusal } from "../text/refusal.ts";
 
 /** A host that is gone is not drained, but its bare pods are lost all the same. */
 export const checkDrains: PreflightCheck = (world, change) => {
-  const judgements = hostNamesIn(change.leaves).flatMap((name): Judgement[] => {
+  const judgements = Object.keys(change.leaves).flatMap((name): Judgement[] => {
     // a host that should answer and does not is refused already
     if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [];
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
@@ -142,7 +142,7 @@ function leftByEarlierRun(name: string, world: World, change: Change): string {
 
 /** Only a running node service ends static pods and reports evictions: without it the run would stop half-way. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
-  refusals: hostNamesIn(change.leaves).flatMap((name) => {
+  refusals: Object.keys(change.leaves).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
     if (facts.listeners.length === 0) return [];
@@ -160,7 +160,7 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
 export const checkStoredVolumes: PreflightCheck = (world, change) => {
   const { cluster, volumes = [] } = world;
   if (!isReachable(cluster)) return {};
-  const judgements = hostNamesIn(change.leaves).flatMap((name): Partial<Judgement>[] => {
+  const judgements = Object.keys(change.leaves).flatMap((name): Partial<Judgement>[] => {
     if (!cluster.nodes.some((node) => node.name === name) || isAcceptedGone(name, world, change)) return [];
     const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
     if ("unknown" in volumes) {

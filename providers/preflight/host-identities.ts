@@ -4,7 +4,7 @@ import type { Change, RememberedHost, RememberedHosts, World } from "../change/w
 import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { type HostAddresses, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
@@ -72,8 +72,8 @@ export function currentIdentities(world: World, change: Change): RememberedHosts
     (isReachable(world.cluster) ? world.cluster.nodes : []).map(({ name, created = 0 }) => [name, created]),
   );
   const all = [
-    ...typedEntries<object>(world.hosts).filter(([name]) => name in hosts),
-    ...typedEntries<object>(world.balancers),
+    ...Object.entries<object>(world.hosts).filter(([name]) => name in hosts),
+    ...Object.entries<object>(world.balancers),
   ];
   return Object.fromEntries(
     all.map(([name, facts]) => {

@@ -1,18 +1,18 @@
 /** The inventory must be understood and list every declared master. Files beside it give notes. */
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
-import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../change/judgement.ts";
+import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { allWithRole, withRole } from "../openshift/host/roles.ts";
+import { allWithRole, stayingMasters } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryPlace } from "../openshift/inventory/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory } from "../openshift/inventory/files.ts";
 import { templatedHosts } from "../openshift/inventory/model/host-names.ts";
 import { renameCommand, straysWithHosts } from "../openshift/inventory/strays.ts";
 import { hostPatterns, linesNaming } from "../retirement-report/leftovers/words.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
-import { Refusal, refusalTexts } from "../text/refusal.ts";
+import { Refusal, refusalTexts, unlessRefused } from "../text/refusal.ts";
 
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
@@ -27,13 +27,13 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ],
     };
   const { texts } = world.inventory;
-  const identities = hostNamesIn(withRole(change.stays, "master")).map((name) => identityOf(name, change));
+  const identities = stayingMasters(change).map((name) => identityOf(name, change));
   let listed: readonly string[] = [];
   const wrong = refusalsFrom(() => {
     listed = hostsInGroupOrder(texts.read(), "masters", identities);
   }).map((why) => why.at(`the inventory is not understood (${where})`));
   if (wrong.length > 0) return { refusals: wrong };
-  const missing = hostNamesIn(withRole(change.stays, "master"))
+  const missing = stayingMasters(change)
     .filter((name) => !listed.includes(name))
     .map(
       (name) =>
@@ -47,7 +47,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const notes = [
     ...[
       ...notesBesideInventory(world.inventory, world, change),
-      ...(orNothing(() => hiddenHostNotes(texts.read(), change, before ?? {})) ?? []),
+      ...(unlessRefused(() => hiddenHostNotes(texts.read(), change, before ?? {})) ?? []),
     ].map(there),
     ...ofAnsible,
   ];
@@ -59,18 +59,18 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
 /** What lies beside the inventory and bears on the change. */
 function* notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unseen = [], through } = inventory;
-  const varsPaths = nobodyLeaves(change) ? [] : (orNothing(() => varsOfLeaving(inventory, change)) ?? []);
+  const varsPaths = nobodyLeaves(change) ? [] : (unlessRefused(() => varsOfLeaving(inventory, change)) ?? []);
   const isLeavingVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
   if (through !== undefined) yield `the inventory is ${inventoryPlace(inventory)}, ${through}`;
-  yield* orNothing(() => strayNotes(inventory)) ?? [];
+  yield* unlessRefused(() => strayNotes(inventory)) ?? [];
   if (notRead.length > 0)
     yield `Ansible does not read these files of the inventory's folder: ${firstOfList(notRead, 10)}`;
   if (unseen.length > 0)
     yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${firstOfList(unseen, 10)}`;
   for (const path of inventory.scripts ?? [])
     yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
-  if (!nobodyLeaves(change)) yield* orNothing(() => notesAfterEdit(inventory, world, change)) ?? [];
+  if (!nobodyLeaves(change)) yield* unlessRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
   for (const path of change.settings.inventory.moveHostVars ? [] : varsPaths)
     yield `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`;
   for (const { path, lines } of named)
@@ -97,7 +97,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
     ([group, { hosts }]) => group !== "ungrouped" && hosts.length === 0 && (groups.get(group)?.hosts.length ?? 0) > 0,
   );
   const hosts = allWithRole(change, "master");
-  const mentions = hostNamesIn(change.leaves).flatMap((name) => {
+  const mentions = Object.keys(change.leaves).flatMap((name) => {
     const { whole } = hostPatterns(name, identityOf(name, change).addresses, hosts);
     return after.files.flatMap(({ path, text }) => {
       const lines = linesNaming(text, whole);
@@ -110,7 +110,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
 
 /** A leaving host that the inventory has under no name may be hidden behind a template. */
 function hiddenHostNotes(all: Inventories, change: Change, before: HostAddresses): string[] {
-  const hidden = hostNamesIn(change.leaves).filter(
+  const hidden = Object.keys(change.leaves).filter(
     (name) => name in before && namesInInventory(all, identityOf(name, change)).size === 0,
   );
   const templated = hidden.length === 0 ? [] : templatedHosts(all.resolved);

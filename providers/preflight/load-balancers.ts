@@ -1,5 +1,5 @@
 /** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
-import { type Judgement, type PreflightCheck, hostNamesIn, joinJudgements, orNothing } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { bindsFor } from "../openshift/haproxy/binds.ts";
@@ -16,12 +16,12 @@ import {
   isRowOf,
   servedAlone,
 } from "../openshift/haproxy/switch.ts";
-import { ifReachable, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { brokenHosts } from "./broken-hosts.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
@@ -53,7 +53,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }
 const commandPoolNotes = (change: Change): string[] =>
   nobodyLeaves(change)
     ? []
-    : typedEntries(change.settings.loadBalancers)
+    : Object.entries(change.settings.loadBalancers)
         .filter(([, entry]) => entry.kind === "command")
         .map(
           ([name]) =>
@@ -86,11 +86,9 @@ export function judgeLoadBalancer(
       "haproxy-unread",
       `${config} cannot be read (${facts.filesSeen}): correct the path in openshift-masters:loadBalancers`,
     );
-  const identities = hostNamesIn(withRole(change.stays, "master")).map((host) =>
-    identityAtBalancer(facts, host, change),
-  );
+  const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const linesOf = (hosts: readonly HostIdentity[]) =>
-    hosts.flatMap((host) => orNothing(() => apiLines(facts.config, host)) ?? []);
+    hosts.flatMap((host) => unlessRefused(() => apiLines(facts.config, host)) ?? []);
   const entries = linesOf(identities);
   const working = linesOf(identities.filter((host) => !broken.has(host.name)));
   const down = (facts.stats ?? []).filter(
@@ -119,7 +117,7 @@ export function judgeLoadBalancer(
 
 /** Where haproxy takes the requests to the masters, as the files say, if that is elsewhere. */
 function boundElsewhere({ config }: BalancerFacts, hosts: readonly HostIdentity[], api: string): string {
-  const binds = (orNothing(() => bindsFor(config, hosts)) ?? []).filter(({ port }) => port !== undefined);
+  const binds = (unlessRefused(() => bindsFor(config, hosts)) ?? []).filter(({ port }) => port !== undefined);
   if (binds.length === 0 || binds.some(({ port }) => String(port) === portOfApi(api))) return "";
   return `; it binds ${binds.map(({ address, port, file, line }) => `${escapeControls(address)}:${port ?? ""} in ${file} line ${line}`).join(", ")}`;
 }
@@ -158,18 +156,13 @@ interface LoneServer {
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
   // the only master cannot leave its pools at all, and that is told
-  if (
-    nobodyLeaves(change) ||
-    hostNamesIn(withRole(change.stays, "master")).length === 1 ||
-    change.settings.restart === "later"
-  )
-    return [];
-  return typedEntries(world.balancers).flatMap(([balancer, facts]) => {
+  if (nobodyLeaves(change) || stayingMasters(change).length === 1 || change.settings.restart === "later") return [];
+  return Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     if (!isReachable(facts)) return [];
-    const leaving = hostNamesIn(change.leaves).map((name) => identityAtBalancer(facts, name, change));
-    return hostNamesIn(withRole(change.stays, "master")).flatMap((name) => {
+    const leaving = Object.keys(change.leaves).map((name) => identityAtBalancer(facts, name, change));
+    return stayingMasters(change).flatMap((name) => {
       const node = identityAtBalancer(facts, name, change);
-      const sections = orNothing(() => servedAlone(facts.config, node, leaving)) ?? [];
+      const sections = unlessRefused(() => servedAlone(facts.config, node, leaving)) ?? [];
       return sections.map((section) => ({ balancer, name, section, risk: loneServerRisk(backendOf(section)) }));
     });
   });

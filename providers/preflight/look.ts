@@ -2,6 +2,7 @@
 import type { LookAccess } from "../change/look-access.ts";
 import { type KeptFile, keptFacts, keptProbe, runThatKept } from "../change/undeclared-facts.ts";
 import type { Change, World } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
@@ -14,7 +15,7 @@ import { undeclaredToVisit } from "./list-of-masters/undeclared/verdicts.ts";
 export async function lookAtUndeclared(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const wanted = undeclaredToVisit(world, change);
   if (Object.keys(wanted).length === 0) return {};
-  const unanswered = Object.fromEntries(Object.entries(wanted).filter(([name]) => !(name in world.hosts)));
+  const unanswered = filterKeys(wanted, (name) => !(name in world.hosts));
   const [hosts, kept] = await Promise.all([session.hosts(unanswered), lookAtKeptFiles(session, world)]);
   return { undeclared: { hosts, kept } };
 }

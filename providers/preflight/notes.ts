@@ -1,7 +1,8 @@
 /** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease, and restarts that were put off. */
 import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
-import { type PreflightCheck, hostNamesIn, orNothing } from "../change/judgement.ts";
+import type { PreflightCheck } from "../change/judgement.ts";
+import { nobodyLeaves } from "../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { mastersAwaitingRestart } from "../master-config/plan.ts";
 import { describeRemainingLeader, leaseHolders } from "../openshift/cluster/leases.ts";
@@ -9,10 +10,11 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { escapeControls } from "../text/quote.ts";
+import { unlessRefused } from "../text/refusal.ts";
 
 /** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
-  notes: hostNamesIn(change.leaves)
+  notes: Object.keys(change.leaves)
     .filter((name) => isAcceptedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
@@ -48,7 +50,7 @@ function skippedHandOver(world: World, change: Change, name: string): string {
 
 /** Who holds the controllers' lease; when that one leaves, another must hold it before the next step. */
 export const checkControllersLease: PreflightCheck = (world, change) => {
-  if (hostNamesIn(change.leaves).length === 0) return {};
+  if (nobodyLeaves(change)) return {};
   const { cluster } = world;
   const leases = isReachable(cluster) ? cluster.controllers : {};
   const held = leaseHolders(leases);
@@ -60,7 +62,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       ],
     };
   }
-  const goes = hostNamesIn(change.leaves).find((name) => describeRemainingLeader(leases, name) !== undefined);
+  const goes = Object.keys(change.leaves).find((name) => describeRemainingLeader(leases, name) !== undefined);
   const note =
     goes === undefined
       ? `the controllers' lease is held by ${held.join(" and ")}, which ${held.length === 1 ? "stays" : "stay"}`
@@ -72,9 +74,9 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
 
 /** With `restart: later` the APIs keep the old list of etcd's members: harmless while no etcd answers there. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
-  const hosts = orNothing(() => mastersAwaitingRestart(world, change)) ?? [];
+  const hosts = unlessRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
-  const gone = hostNamesIn({ ...change.retired, ...change.leaves });
+  const gone = Object.keys({ ...change.retired, ...change.leaves });
   const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
   return {
     left: [

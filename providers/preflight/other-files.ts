@@ -1,11 +1,11 @@
 /** Every edit of a file is tried beforehand, on masters and on nodes. */
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { clusterPlans } from "../change/planner.ts";
-import { isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { isReachable } from "../openshift/host/facts.ts";
 import { acceptingLoneServers } from "./load-balancers.ts";
 
 export const checkNodes: PreflightCheck = (world) => ({
-  notes: typedEntries(world.nodes).flatMap(([name, facts]) =>
+  notes: Object.entries(world.nodes).flatMap(([name, facts]) =>
     isReachable(facts)
       ? []
       : [

@@ -1,8 +1,9 @@
 /** What still names the leaving hosts: a kubeconfig that leads to one is refused, anything else gives a note. */
-import { type PreflightCheck, hostNamesIn } from "../change/judgement.ts";
+import type { PreflightCheck } from "../change/judgement.ts";
+import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
-import { isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { isReachable } from "../openshift/host/facts.ts";
 import { findingsInWords, unsearchedPlaces } from "../retirement-report/findings-in-words.ts";
 import { isLeftToPeople, leftoverFindings } from "../retirement-report/findings.ts";
 import type { Asker, Finding } from "../retirement-report/leftovers/finding.ts";
@@ -24,7 +25,7 @@ const harmByAsker: Readonly<Record<Asker, { readonly code: RefusalCode; readonly
 };
 
 const refuseAskers = (all: readonly Finding[]): Refusal[] =>
-  typedEntries(harmByAsker).flatMap(([asker, { code, what }]) =>
+  Object.entries(harmByAsker).flatMap(([asker, { code, what }]) =>
     findingsInWords(
       all.filter(({ asks }) => asks === asker),
       (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""),
@@ -40,10 +41,10 @@ export function refuseAskingInVain(world: World, change: Change): Refusal[] {
 
 /** A stale mention must not block a retirement, but a client that asks only the leaving master would lose the API. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
-  if (world.leftovers === undefined || hostNamesIn(change.leaves).length === 0) return {};
+  if (world.leftovers === undefined || nobodyLeaves(change)) return {};
   const all = leftoverFindings(world, change);
   const missed = unsearchedPlaces(world);
-  const reports = hostNamesIn(change.leaves).map((leaving) =>
+  const reports = Object.keys(change.leaves).map((leaving) =>
     leavingHostInWords(
       leaving,
       all.filter((finding) => finding.leaving === leaving),

@@ -11,12 +11,13 @@ import { manifestPath, readManifest } from "../archive/remote/local-archive.ts";
 import { type DecryptionOptions, openArchive, plainTar } from "../archive/remote/open-archive.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import { parseAnswer } from "../archive/remote/verify-copy.ts";
+import { sumOf } from "../collections.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { Refusal } from "../text/refusal.ts";
-import { bulletList, compareFiles, type FileDifference, differenceLine, type FileOnHost } from "./compare.ts";
+import { type FileDifference, type FileOnHost, bulletList, compareFiles, differenceLine } from "./compare.ts";
 import { archiveObjections } from "./objections.ts";
-import { lookList, lookScript, parseLook, putBackList, putBackScript, clearUpScript } from "./script.ts";
+import { clearUpScript, lookList, lookScript, parseLook, putBackList, putBackScript } from "./script.ts";
 
 /** An archive that is what its manifest says. */
 export interface VerifiedBackup {
@@ -144,7 +145,7 @@ export async function putBackFiles(host: RemoteHost, options: Restoration): Prom
   }
   const order = { ...place, changes, compressed: backup.compressed };
   const list = putBackList(order);
-  const kib = Math.ceil(changes.reduce((sum, { entry: { size } }) => sum + size + 4096, 0) / 1024);
+  const kib = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
   const about = { bytes: list.length, sha256: createHash("sha256").update(list).digest("hex"), kib };
   const what = `putting back ${changes.length} files and folders`;
   const { stdout } = await host.run(putBackScript(order, about), {

@@ -1,4 +1,4 @@
-/** Pure: which entries of an archive are put back on a host, which are left out or refused, and what that changes there. */
+/** Which entries of an archive are put back on a host, which are left out or refused, and what that changes there. */
 import { type ArchiveEntry, withoutSelfLinks } from "../archive/archive-entries.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";

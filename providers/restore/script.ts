@@ -1,5 +1,5 @@
 /**
- * Pure: the two scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive, checks
+ * The two scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive, checks
  * everything, prepares every file beside its place, and only then renames. Names come on standard input, each with a NUL behind it,
  * never as words of the script.
  */
@@ -8,7 +8,7 @@ import { tarAttributesShell } from "../archive/shell.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { atScriptEnd } from "../text/signals.ts";
-import { type FileDifference, restoreFileNames, type FileOnHost } from "./compare.ts";
+import { type FileDifference, type FileOnHost, restoreFileNames } from "./compare.ts";
 
 /** In front of every path; empty on a real host. No trailing slash, resolved. */
 export type RestoreRoot = string;

@@ -3,7 +3,7 @@ import { successorOf } from "../change/declared-hosts.ts";
 import { membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { isReachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls } from "../text/quote.ts";
 
@@ -39,9 +39,9 @@ function ofMachine(
   if (taker !== undefined)
     return `${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}`;
   const others = [
-    ...typedEntries<object>(world.hosts),
-    ...typedEntries<object>(world.balancers),
-    ...typedEntries<object>(world.nodes),
+    ...Object.entries<object>(world.hosts),
+    ...Object.entries<object>(world.balancers),
+    ...Object.entries<object>(world.nodes),
   ];
   const twin = others.find(
     ([other, facts]) =>

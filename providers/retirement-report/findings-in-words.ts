@@ -1,6 +1,6 @@
 /** The leftovers as sentences, bounded in number: one sentence covers the same file on many hosts. */
 import type { World } from "../change/world.ts";
-import { typedEntries, isReachable } from "../openshift/host/facts.ts";
+import { isReachable } from "../openshift/host/facts.ts";
 import { firstOfList } from "../text/quote.ts";
 import type { Finding, FindingOutcome } from "./leftovers/finding.ts";
 
@@ -8,7 +8,7 @@ import type { Finding, FindingOutcome } from "./leftovers/finding.ts";
 export function unsearchedPlaces(world: World): string[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
-  const hosts = typedEntries(leftovers.hosts).flatMap(([name, facts]) =>
+  const hosts = Object.entries(leftovers.hosts).flatMap(([name, facts]) =>
     isReachable(facts)
       ? [
           ...(facts.cut === "" ? [] : [`${name}, of which only a part was told (${facts.cut})`]),

@@ -7,7 +7,7 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { type FileReplacement, type Unreachable, isReachable, typedEntries } from "../openshift/host/facts.ts";
+import { type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
 import { hasRole } from "../openshift/host/roles.ts";
@@ -44,7 +44,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   const plans = removalPlans(world, change);
   const api = apiUrls(world, change);
   const unit = nodeServiceOf(world);
-  const inFiles = typedEntries(leftovers.hosts).flatMap(([on, facts]) => {
+  const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {
     if (!isReachable(facts)) return [];
     const forAdvice = { api: api(on), unit };
     const servers = kubeconfigFindings(on, facts, words, change, forAdvice);
@@ -121,7 +121,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
     name,
     own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
   }));
-  return typedEntries(hosts).flatMap(([on, facts]) =>
+  return Object.entries(hosts).flatMap(([on, facts]) =>
     (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
       leaving.flatMap((host): Finding[] => {
         const matching = addresses.filter((address) => host.own.has(canonicalAddress(address)));

@@ -1,4 +1,4 @@
-/** Pure: the final report of a retired host, as it is kept: who still names it, and what on it still opens the cluster. */
+/** The final report of a retired host, as it is kept: who still names it, and what on it still opens the cluster. */
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { CredentialFacts } from "./credentials-script.ts";

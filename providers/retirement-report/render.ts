@@ -1,4 +1,4 @@
-/** Pure: the final report of a retired host, as it is printed. */
+/** The final report of a retired host, as it is printed. */
 import { groupBy } from "../collections.ts";
 import { firstOfList } from "../text/quote.ts";
 import { rotationAdvice } from "./credentials.ts";

@@ -1,7 +1,7 @@
 /** ServiceEndpoints: the addresses of the `kubernetes` service. */
 import { answeredCluster, nobodyLeaves } from "../change/planner.ts";
 import type { Planner } from "../change/world.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 
 declare module "../change/step.ts" {
@@ -21,7 +21,7 @@ export const planEndpoints: Planner = (world, change) => {
   return [
     {
       do: "await-endpoints",
-      host: Object.keys(withRole(change.stays, "master"))[0] ?? "",
+      host: stayingMasters(change)[0] ?? "",
       addresses: wanted,
       title: `wait (90 s at most) until the kubernetes service no longer has ${stale.join(", ")}`,
     },

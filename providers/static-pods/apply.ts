@@ -6,7 +6,7 @@ import { clusterFacts } from "../openshift/cluster/facts.ts";
 import { type Leases, leaseHolders } from "../openshift/cluster/leases.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { sh } from "../text/quote.ts";
 import { leavingLeader } from "./plan.ts";
@@ -55,7 +55,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
 }
 
 async function lookAtLeases(context: StepContext): Promise<Leases> {
-  const [first = ""] = Object.keys(withRole(context.change.stays, "master"));
+  const [first = ""] = stayingMasters(context.change);
   const stdout = await askForOutput(context, first, clusterProbe([]), "asking who holds the controllers' leases", 60);
   return withDeclaredNames(clusterFacts(stdout), context.change).controllers;
 }

@@ -1,4 +1,5 @@
-/** Pure: what looks secret in a line of text. */
+/** What looks secret in a line of text. */
+
 const secretWord =
   "(?:pass(?:word|phrase|wd)?|secret|token|auth(?:entication|orization)?|encryption|credential|private|api_?key|bindpw)";
 /** Whether a key's name says that its value is a secret. */

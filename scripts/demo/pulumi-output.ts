@@ -1,4 +1,4 @@
-/** Pure: what pulumi prints where nobody can be asked: a line each time that a row changes, and at its end what the program has to say. */
+/** What pulumi prints where nobody can be asked: a line each time that a row changes, and at its end what the program has to say. */
 
 /** A resource at work. */
 export interface ResourceRow {

@@ -7,8 +7,8 @@ import { planFlannel } from "../../providers/flannel-network/plan.ts";
 import { flannelNetwork } from "../../providers/flannel-network/resource.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
+import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
-import { RunPages } from "../../providers/lifecycle/telling.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { nodeFacts } from "../../providers/openshift/master/facts.ts";
 import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
@@ -38,7 +38,7 @@ class FlannelHosts {
   readonly settings;
   readonly run = "run";
   readonly connections = noConnections();
-  readonly telling = new RunPages("/nonexistent");
+  readonly pages = new RunPages("/nonexistent");
   readonly interruption = new Interruption(
     () => undefined,
     () => undefined,

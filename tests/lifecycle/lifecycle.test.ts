@@ -6,8 +6,8 @@ import type { Change, World } from "../../providers/change/world.ts";
 import { addressOfInput } from "../../providers/lifecycle/change-from-inputs.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
+import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
-import { RunPages } from "../../providers/lifecycle/telling.ts";
 import { loadBalancerPool } from "../../providers/load-balancer-pool/resource.ts";
 import { addressesOf, withRole } from "../../providers/openshift/host/roles.ts";
 import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
@@ -42,7 +42,7 @@ class PlayedHosts extends Learning {
   readonly run = "run";
   readonly date = "20261123";
   readonly connections = noConnections();
-  readonly telling = new RunPages("/nonexistent");
+  readonly pages = new RunPages("/nonexistent");
   readonly interruption = new Interruption(
     () => undefined,
     () => undefined,

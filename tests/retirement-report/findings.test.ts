@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";
-import { typedEntries, isReachable } from "../../providers/openshift/host/facts.ts";
-import { withRole, asMasters } from "../../providers/openshift/host/roles.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { asMasters, stayingMasters } from "../../providers/openshift/host/roles.ts";
 import { findingsInWords, unsearchedPlaces } from "../../providers/retirement-report/findings-in-words.ts";
-import { leftoverFindings, isLeftToPeople, leavingPatterns } from "../../providers/retirement-report/findings.ts";
+import { isLeftToPeople, leavingPatterns, leftoverFindings } from "../../providers/retirement-report/findings.ts";
 import type { ObjectMention } from "../../providers/retirement-report/leftovers/cluster.ts";
 import type { Finding } from "../../providers/retirement-report/leftovers/finding.ts";
-import type { HostLeftovers, FileMention, Leftovers } from "../../providers/retirement-report/leftovers/host.ts";
+import type { FileMention, HostLeftovers, Leftovers } from "../../providers/retirement-report/leftovers/host.ts";
 import { adviceFor, knownGlobs } from "../../providers/retirement-report/leftovers/places.ts";
 import { linesNaming } from "../../providers/retirement-report/leftovers/words.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";
@@ -19,8 +19,8 @@ import {
   swap,
   unreachable,
   withBalancer,
-  withMasterConfig,
   withFile,
+  withMasterConfig,
 } from "../change/world.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 
@@ -37,16 +37,16 @@ function swept(
 ): World {
   const files = {
     ...Object.fromEntries(
-      Object.keys(withRole(change.stays, "master")).map((name) => {
+      stayingMasters(change).map((name) => {
         const facts = world.hosts[name];
         return [name, isReachable(facts) ? Object.values(facts.files) : []];
       }),
     ),
     ...Object.fromEntries(
-      typedEntries(world.balancers).map(([name, facts]) => [name, isReachable(facts) ? facts.config.files : []]),
+      Object.entries(world.balancers).map(([name, facts]) => [name, isReachable(facts) ? facts.config.files : []]),
     ),
     ...Object.fromEntries(
-      typedEntries(world.nodes).map(([name, facts]) => [
+      Object.entries(world.nodes).map(([name, facts]) => [
         name,
         isReachable(facts) && facts.flanneldFile ? [facts.flanneldFile] : [],
       ]),

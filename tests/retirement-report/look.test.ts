@@ -1,10 +1,10 @@
 /** Who is asked for the leftovers, and the final report as the resource's life makes it: on a session whose hosts answer from a table; the scripts go through a real sshd once. */
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it, mock } from "node:test";
-import { Interruption } from "../../providers/lifecycle/interruption.ts";
-import { RunPages } from "../../providers/lifecycle/telling.ts";
-import type { Session } from "../../providers/lifecycle/session.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { Interruption } from "../../providers/lifecycle/interruption.ts";
+import { RunPages } from "../../providers/lifecycle/run-pages.ts";
+import type { Session } from "../../providers/lifecycle/session.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { credentialFacts, credentialsScript } from "../../providers/retirement-report/credentials-script.ts";
@@ -12,12 +12,12 @@ import { credentialTable } from "../../providers/retirement-report/credentials.t
 import { hostLeftovers, hostLeftoversScript } from "../../providers/retirement-report/leftovers/host.ts";
 import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
 import { lookForLeftovers } from "../../providers/retirement-report/look.ts";
-import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";
+import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
 import { retirementReport } from "../../providers/retirement-report/resource.ts";
+import { changeWithout, master, mastersOf, probed, removalPlanOf, unreachable } from "../change/world.ts";
 import { plainProvider } from "../lifecycle/plain-provider.ts";
 import { Learning, noConnections, silentRecord } from "../lifecycle/unrecorded.ts";
-import { changeWithout, master, mastersOf, probed, removalPlanOf, unreachable } from "../change/world.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
@@ -28,7 +28,7 @@ class AnsweringHosts extends Learning {
   settings = changeWithout(4, [3]).settings;
   readonly run = "run";
   readonly connections = noConnections();
-  readonly telling = new RunPages("/nonexistent");
+  readonly pages = new RunPages("/nonexistent");
   readonly interruption = new Interruption(
     () => undefined,
     () => undefined,

@@ -4,6 +4,7 @@ import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setImmediate as breathe } from "node:timers/promises";
 import tar from "tar-stream";
+import { sumOf } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { ArchiveEntry } from "../archive-entries.ts";
 
@@ -146,7 +147,7 @@ function sparseMap(head: Buffer): { map: number[]; end: number } | undefined {
   const pieces = Number(lines[0]);
   if (lines.length < 2 * pieces + 2 || lines.length < 2) return undefined;
   const map = lines.slice(0, 1 + 2 * pieces).map(Number);
-  const length = lines.slice(0, 1 + 2 * pieces).reduce((sum, line) => sum + line.length + 1, 0);
+  const length = sumOf(lines.slice(0, 1 + 2 * pieces), (line) => line.length + 1);
   const end = Math.ceil(length / 512) * 512;
   return head.length < end ? undefined : { map, end };
 }

@@ -1,4 +1,4 @@
-/** Pure: which etcd of a machine may rehearse the restore of a cluster's snapshot. */
+/** Which etcd of a machine may rehearse the restore of a cluster's snapshot. */
 import { Refusal } from "../../text/refusal.ts";
 
 /** A program that was found on the machine. */

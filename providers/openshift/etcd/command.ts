@@ -1,4 +1,4 @@
-/** Pure: a command line of etcdctl for a master, wherever it is installed there. */
+/** A command line of etcdctl for a master, wherever it is installed there. */
 import { quote } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { masterPaths } from "../host/paths.ts";

@@ -1,4 +1,4 @@
-/** Pure: the endpoint of a host's etcd, from the manifest of its static pod (vendor's 5.2.1.2). */
+/** The endpoint of a host's etcd, from the manifest of its static pod (vendor's 5.2.1.2). */
 import { parse } from "yaml";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";

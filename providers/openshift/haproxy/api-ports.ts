@@ -4,7 +4,7 @@ import { unlessRefused } from "../../text/refusal.ts";
 import { bracketed } from "../host/addresses.ts";
 import { type Unreachable, isReachable } from "../host/facts.ts";
 import { type KnownHosts, usualApiPort } from "../host/identity.ts";
-import { withRole } from "../host/roles.ts";
+import { stayingMasters } from "../host/roles.ts";
 import { bindsFor, sniNamesFor } from "./binds.ts";
 import type { BalancerFacts } from "./facts.ts";
 import { identityAtBalancer } from "./switch.ts";
@@ -31,7 +31,7 @@ const apiAnswers = ({ listening, through }: BalancerFacts): boolean => listening
 
 /** Where haproxy takes the requests to the masters, as its files say, besides the usual port: the first few. */
 function otherApiAddresses(facts: BalancerFacts, address: string, change: KnownHosts): string[] {
-  const hosts = Object.keys(withRole(change.stays, "master")).map((name) => identityAtBalancer(facts, name, change));
+  const hosts = stayingMasters(change).map((name) => identityAtBalancer(facts, name, change));
   const binds = unlessRefused(() => bindsFor(facts.config, hosts)) ?? [];
   const ports = [...new Set(binds.flatMap(({ port }) => port ?? []))];
   const others = ports.filter((port) => port !== usualApiPort).slice(0, 3);

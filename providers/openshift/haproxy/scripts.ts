@@ -1,4 +1,4 @@
-/** Pure: what is run on a load balancer, each in one command: drain and wait, reload, prove. */
+/** What is run on a load balancer, each in one command: drain and wait, reload, prove. */
 import { maskLine } from "../../text/mask.ts";
 import { escapeControls, lastLines, quote, sh } from "../../text/quote.ts";
 import { readinessShell } from "../host/probe.ts";

@@ -3,10 +3,10 @@ import type { HaproxySettings, Settings } from "../../settings.ts";
 import { sh } from "../../text/quote.ts";
 import { refusedAt } from "../../text/refusal.ts";
 import { bracketed, canonicalAddress, isIpLiteral } from "../host/addresses.ts";
-import { type FileReplacement, typedEntries } from "../host/facts.ts";
+import type { FileReplacement } from "../host/facts.ts";
 import { type HostIdentity, type KnownHosts, hostApiPort, identityOf, usualApiPort } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
-import { type FileEntry, disableHostServers, serverEntries, hostServerEntries } from "./edit.ts";
+import { type FileEntry, disableHostServers, hostServerEntries, serverEntries } from "./edit.ts";
 import type { BalancerFacts } from "./facts.ts";
 import { loneServerRisk } from "./refusals.ts";
 import { type ServerStats, isServing } from "./stats.ts";
@@ -46,7 +46,7 @@ export const checkCommand = (facts: BalancerFacts, replaced: Readonly<Record<str
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
   const { addresses, ...known } = identityOf(name, change);
   const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
-  const names = typedEntries(facts.aliases).flatMap(([alias, resolved]) =>
+  const names = Object.entries(facts.aliases).flatMap(([alias, resolved]) =>
     resolved.length > 0 && resolved.every((address) => ofHost.has(canonicalAddress(address))) ? [alias] : [],
   );
   return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };

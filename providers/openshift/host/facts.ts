@@ -129,9 +129,6 @@ export function readinessOf(part: AnswerPart | undefined): Readiness {
   };
 }
 
-/** `Object.entries` that keeps the type of the values. */
-export const typedEntries = <T>(record: Readonly<Record<string, T>>): [string, T][] => Object.entries(record);
-
 /** Seconds that a host's clock is ahead of this machine's: at least, and at most. Negative: behind. */
 export interface ClockDifference {
   readonly least: number;

@@ -1,4 +1,4 @@
-/** Pure: which inventory an `ansible.cfg` names, read as Ansible reads it: with Python's `configparser`. */
+/** Which inventory an `ansible.cfg` names, read as Ansible reads it: with Python's `configparser`. */
 import { Refusal } from "../../text/refusal.ts";
 
 const remedy = "name a file or folder in openshift-masters:inventory.path";

@@ -1,7 +1,8 @@
 /** Compares what `ansible-inventory` lists before and after an edit. Values are compared, but never shown. */
+import { sumOf } from "../../collections.ts";
 import { quote } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
-import { type AnswerPart, scriptInParts, answerParts, partUtf8 } from "../host/framed-answers.ts";
+import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-answers.ts";
 
 /** What it said of an edit: that it agrees, what else would change, or why it was not asked. */
 export type AnsibleAnswer = (
@@ -132,7 +133,7 @@ function unexpectedDifference(
 
 /** How many times the groups list them. */
 const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
-  [...groups.values()].reduce((sum, { hosts }) => sum + hosts.filter((host) => names.has(host)).length, 0);
+  sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);
 
 const jsonWithSortedKeys = (value: unknown): string =>
   JSON.stringify(value ?? null, (_key, inner: unknown) =>

@@ -1,4 +1,4 @@
-/** Pure: the edit of an inventory, of one file or several, and its proof over all of them. */
+/** The edit of an inventory, of one file or several, and its proof over all of them. */
 import { Refusal } from "../../text/refusal.ts";
 import { addressMatcher } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";
@@ -7,8 +7,8 @@ import {
   type NamedText,
   joinInventories,
   namesInInventory,
-  readInventoryPart,
   readInventories,
+  readInventoryPart,
 } from "./files.ts";
 import { proveEdit } from "./model/compare.ts";
 import { findMoveToFront } from "./model/first.ts";

@@ -1,13 +1,13 @@
-/** Pure: how an inventory, a file or a folder of files, is looked at on its machine, and what the answer says. */
+/** How an inventory, a file or a folder of files, is looked at on its machine, and what the answer says. */
 import { escapeControls, quote, sh } from "../../text/quote.ts";
 import { type FileFacts, type Unreachable, fileFromBytes } from "../host/facts.ts";
 import {
   type AnswerPart,
-  scriptInParts,
-  largestFile,
-  answerPartsInOrder,
   answerParts,
+  answerPartsInOrder,
+  largestFile,
   partUtf8,
+  scriptInParts,
 } from "../host/framed-answers.ts";
 import { identityProbe } from "../host/probe.ts";
 import type { GitFacts } from "./git.ts";

@@ -1,4 +1,4 @@
-/** Pure: an inventory file in either form, read once, and what may be made of it. */
+/** An inventory file in either form, read once, and what may be made of it. */
 import { dropFromIni, inventoryOfIni, toFrontOfIni } from "./ini/edit.ts";
 import { readIni } from "./ini/read.ts";
 import type { MoveToFront } from "./model/first.ts";

@@ -1,4 +1,4 @@
-/** Pure: several files that are one inventory, read together and in Ansible's order. */
+/** Several files that are one inventory, read together and in Ansible's order. */
 import { refusedAt } from "../../text/refusal.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import { type InventoryFile, readInventory } from "./file.ts";

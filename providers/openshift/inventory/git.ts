@@ -1,6 +1,6 @@
-/** Pure: an inventory's files in a git work tree: how they stand there, and how an edit is committed. */
+/** An inventory's files in a git work tree: how they stand there, and how an edit is committed. */
 import { sh } from "../../text/quote.ts";
-import { scriptInParts, answerParts, partUtf8 } from "../host/framed-answers.ts";
+import { answerParts, partUtf8, scriptInParts } from "../host/framed-answers.ts";
 
 /** How a file stands in its work tree. */
 export interface GitFacts {

@@ -1,9 +1,9 @@
-/** Pure: the edit of an inventory as a diff for people: changed lines only, each hunk with its group, secrets masked. */
+/** The edit of an inventory as a diff for people: changed lines only, each hunk with its group, secrets masked. */
 import { structuredPatch } from "diff";
 import { isSecretKey, maskLine } from "../../text/mask.ts";
 import { escapeControls } from "../../text/quote.ts";
 import type { FileReplacement } from "../host/facts.ts";
-import { inventoryForm, type InventoryForm } from "./model/inventory.ts";
+import { type InventoryForm, inventoryForm } from "./model/inventory.ts";
 
 /** The unified diff without lines around it, since those may be variables; safe for a terminal. */
 export function inventoryDiffOf({ before, after }: FileReplacement): string {

@@ -1,4 +1,4 @@
-/** Pure: a host comes back into an inventory. */
+/** A host comes back into an inventory. */
 import { Refusal } from "../../text/refusal.ts";
 import { readInventory } from "./file.ts";
 import { restoreToIni } from "./ini/restore.ts";

@@ -1,5 +1,5 @@
 /**
- * Pure: files of an inventory's folder that a bare Ansible passes over by their ending (`hosts.bak`, `masters.txt`), and that
+ * Files of an inventory's folder that a bare Ansible passes over by their ending (`hosts.bak`, `masters.txt`), and that
  * openshift-ansible's playbooks read, since its own `ansible.cfg` has a shorter `inventory_ignore_extensions`.
  */
 import { escapeControls, quote } from "../../text/quote.ts";
@@ -7,7 +7,7 @@ import { Refusal, messageOf } from "../../text/refusal.ts";
 import { addressMatcher } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import type { EditedInventories, FileEdit, FirstOfGroup } from "./edit.ts";
-import { type InventoryFileFacts, type InventoryFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
+import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
 import { readInventory } from "./file.ts";
 import { type NamedText, namesInInventory } from "./files.ts";
 import { pythonString } from "./model/host-names.ts";

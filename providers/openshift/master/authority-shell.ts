@@ -1,4 +1,4 @@
-/** Pure: the shell by which the probe and the hand-over look at a certificate authority. */
+/** The shell by which the probe and the hand-over look at a certificate authority. */
 
 /** Bytes of `ca` and `generated_certs` together that are handed over, and files in them: openshift-ansible makes a few dozen. */
 export const largestTree = 64 * 1024 * 1024;

@@ -1,4 +1,5 @@
 /** Reads the output of `masterProbe` and `nodeProbe`. Only its form is checked here; Preflight judges the rest. */
+import { filterKeys, sumOf } from "../../collections.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import {
@@ -16,18 +17,18 @@ import {
   type IdentityFacts,
   type Readiness,
   type ServiceFacts,
-  partInBrief,
   fileFromPart,
+  partInBrief,
   partLines,
-  readIdentity,
-  readinessOf,
-  readService,
   partText,
   partWord,
+  readIdentity,
+  readService,
+  readinessOf,
 } from "../host/facts.ts";
 import { type AnswerPart, answerParts } from "../host/framed-answers.ts";
 import { usualApiPort } from "../host/identity.ts";
-import { nodeServiceUnits, masterPaths, signerFolders, staticPodManifests } from "../host/paths.ts";
+import { masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
 import { type CertificateFacts, certificateFacts } from "./certificates.ts";
 
 /** A process that listens on a port; `since` in seconds since the epoch, 0 when the host cannot tell. */
@@ -127,7 +128,7 @@ export function masterFacts(stdout: string): MasterFacts {
   const { etcd, seen } = readEtcd(parts);
   return {
     identity: readIdentity(parts),
-    files: Object.fromEntries(Object.entries(wanted).filter(([, facts]) => facts !== undefined)),
+    files: filterKeys(wanted, (_key, facts) => facts !== undefined),
     unreadable: ["etcd.conf", "master-config", "master.env", "flanneld", "manifest"].flatMap((name) => {
       const state = parts.get(name)?.state;
       return state === "large"
@@ -150,7 +151,7 @@ export function masterFacts(stdout: string): MasterFacts {
     nodeService: nodeServiceUnits.map((unit) => readService(parts, unit)).find((service) => service !== undefined),
     flanneld: readService(parts, "flanneld"),
     freeForBackup: /^\S.*\s\d+\s+\d+%\s/.test(free) ? Number(free.trim().split(/\s+/).at(-3)) * 1024 : undefined,
-    backupNeed: used.reduce((sum, line) => sum + (Number(line.split(/\s+/)[0]) || 0) * 1024, 0),
+    backupNeed: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
     authority: partLines(parts.get("authority")).flatMap(readAuthority),
     signers: signerFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
     trust: {

@@ -1,26 +1,26 @@
 /** The members of etcd must be those of the declared hosts, and those that stay must be healthy. */
 import { canHaveEtcd } from "../../change/host-names.ts";
-import { type PreflightCheck, hostNamesIn, orNothing, refusalsFrom } from "../../change/judgement.ts";
+import { type PreflightCheck, refusalsFrom } from "../../change/judgement.ts";
 import { memberOfHost, membersFitting, stayingEtcd } from "../../change/members.ts";
 import type { Change, World } from "../../change/world.ts";
 import { snapshotEndpoint } from "../../etcd-snapshot/plan.ts";
 import type { ListedMember } from "../../openshift/etcd/answers.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { allWithRole, hasRole, isEtcdApart, withRole } from "../../openshift/host/roles.ts";
+import { allWithRole, hasRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
 import { clientUrls } from "../../openshift/master/config.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import { orRetireInstead } from "../broken-hosts.ts";
-import { membersToldOf } from "../list-of-masters/undeclared-masters.ts";
+import { membersReported } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
 
 /** No staying master runs etcd, and no other host of etcd is declared: nothing else about etcd can be judged. */
 export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
-  const facts = hostNamesIn(withRole(change.stays, "master")).map((name) => world.hosts[name]);
+  const facts = stayingMasters(change).map((name) => world.hosts[name]);
   if (isEtcdApart(change.stays) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
-  const leaving = hostNamesIn(change.leaves).filter(
+  const leaving = Object.keys(change.leaves).filter(
     (name) => isReachable(world.hosts[name]) && canHaveEtcd(world.hosts[name]),
   );
   if (leaving.length > 0)
@@ -40,7 +40,7 @@ export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
 }
 
 const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
-  (isReachable(facts) && orNothing(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
+  (isReachable(facts) && unlessRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
 
 export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
 
@@ -95,11 +95,11 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
   const hosts = allWithRole(change, "etcd");
   const list = view.etcd.members;
   const known = new Map(
-    hostNamesIn(hosts).flatMap((name) =>
+    Object.keys(hosts).flatMap((name) =>
       membersFitting(name, change, list).map((member) => [member.id, name] as const),
     ),
   );
-  const reported = membersToldOf(world, change, before);
+  const reported = membersReported(world, change, before);
   const staying = Object.keys(withRole(change.stays, "etcd"));
   for (const member of list)
     if (!known.has(member.id) && !reported.has(member.id))
@@ -135,7 +135,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
 
 /** One refusal for all silent members; unreachable hosts have their own. */
 function refuseSilentEtcd(world: World, change: Change): Refusal[] {
-  const errors = hostNamesIn(withRole(change.stays, "etcd")).flatMap((name) => {
+  const errors = Object.keys(withRole(change.stays, "etcd")).flatMap((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
   });
@@ -150,7 +150,7 @@ const isDisabledMaster = (world: World, name: string): boolean => {
 
 /** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
-  refusals: hostNamesIn(withRole(change.stays, "etcd")).flatMap((name) =>
+  refusals: Object.keys(withRole(change.stays, "etcd")).flatMap((name) =>
     refusalsFrom(() => snapshotEndpoint(name, world, change)),
   ),
 });

@@ -1,7 +1,8 @@
 /** The quorum of etcd before and after the change, its alarms, and the risks of too few members. */
 import { canHaveEtcd } from "../../change/host-names.ts";
-import { type PreflightCheck, hostNamesIn, orNothing } from "../../change/judgement.ts";
+import type { PreflightCheck } from "../../change/judgement.ts";
 import { observedMembers, stayingEtcd } from "../../change/members.ts";
+import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
 import {
   type MemberRemoval,
@@ -11,15 +12,15 @@ import {
   quorumState,
 } from "../../openshift/etcd/quorum.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
-import { hasRole, isEtcdApart, withRole } from "../../openshift/host/roles.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { hasRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import { asRepaired } from "../broken-hosts.ts";
-import { membersToldOf } from "../list-of-masters/undeclared-masters.ts";
+import { membersReported } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
   const view = stayingEtcd(world, change);
   if (view === undefined) return {};
-  const observed = orNothing(() => observedMembers(world, change, view.etcd));
+  const observed = unlessRefused(() => observedMembers(world, change, view.etcd));
   if (observed === undefined) return {};
   const alarms = view.etcd.alarms.map(
     (alarm) =>
@@ -29,22 +30,22 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
         { about: `${alarm.memberId} ${alarm.alarm}` },
       ),
   );
-  if (hostNamesIn(change.leaves).length === 0) {
+  if (nobodyLeaves(change)) {
     const notes = [toleranceInWords(quorumState(observed))];
     return { refusals: alarms, notes, routine: notes };
   }
-  const reported = membersToldOf(world, change, before);
+  const reported = membersReported(world, change, before);
   // other checks report what is wrong with staying hosts and undeclared members
   const isReported = ({ id, name }: ObservedMember): boolean =>
     hasRole(change.stays, name, "etcd") || !(name in change.leaves || reported.has(id));
-  const question = { leaving: hostNamesIn(change.leaves), acknowledge: change.settings.acknowledge };
+  const question = { leaving: Object.keys(change.leaves), acknowledge: change.settings.acknowledge };
   const now = quorumState(observed);
   const decision = decideRemovals({ ...question, members: asRepaired(observed, isReported) });
   const stay = quorumState(observed.filter((member) => !(member.name in change.leaves)));
   // after an interrupted run the member may be gone already; the risk is the same
   const isJudged = decision.reasons.length > 0 || observed.some((member) => member.name in change.leaves);
   const left = [
-    ...(isJudged || !hostNamesIn(change.leaves).some((name) => hadMember(world, change, name))
+    ...(isJudged || !Object.keys(change.leaves).some((name) => hadMember(world, change, name))
       ? []
       : refuseMemberCount(stay.members, change.settings.acknowledge)),
     ...(stay.members < 3 ? [] : refuseFewMasters(change)),
@@ -65,9 +66,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     routine,
     notes: [
       ...routine,
-      ...(hostNamesIn(withRole(change.stays, "master")).length === 1
-        ? ["one master is left: its API is away while it restarts"]
-        : []),
+      ...(stayingMasters(change).length === 1 ? ["one master is left: its API is away while it restarts"] : []),
     ],
   };
 };
@@ -82,7 +81,7 @@ const hadMember = (world: World, change: Change, name: string): boolean => {
 
 /** Too few masters are a risk even where etcd has hosts of its own. */
 const refuseFewMasters = ({ stays, settings }: Change): Refusal[] => {
-  const masters = hostNamesIn(withRole(stays, "master")).length;
+  const masters = Object.keys(withRole(stays, "master")).length;
   return masters < 3 ? refuseUnaccepted("below-three-masters", masters, settings.acknowledge) : [];
 };
 

@@ -1,5 +1,5 @@
 /** A newly declared master must work as one already: with a Node, an endpoint and its server lines. */
-import { type PreflightCheck, hostNamesIn, orNothing, trueUnlessRefused } from "../../change/judgement.ts";
+import { type PreflightCheck, trueUnlessRefused } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
@@ -8,15 +8,13 @@ import { nodeNameOf } from "../../openshift/host/identity.ts";
 import { allWithRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
 import { clientUrls, masterCountOf } from "../../openshift/master/config.ts";
 import { escapeControls } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import { brokenHosts } from "../broken-hosts.ts";
 
 /** Only new masters are checked; later drift is reported by the resources. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
   // if no API is ready, another refusal says so
-  const isSilent = hostNamesIn(withRole(change.stays, "master")).every((name) =>
-    brokenHosts(world, change).api.has(name),
-  );
+  const isSilent = stayingMasters(change).every((name) => brokenHosts(world, change).api.has(name));
   const unasked = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
   const clusterGone = (isSilent ? [] : unasked).map(
     (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
@@ -57,10 +55,10 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {
   const config = ifReachable(world.hosts[name])?.files.masterConfig;
   if (config === undefined) return;
-  const count = orNothing(() => masterCountOf(config.text));
-  const urls = orNothing(() => clientUrls(config.text))?.length;
-  const expected = hostNamesIn(withRole(change.stays, "master")).length;
-  const members = hostNamesIn(withRole(change.stays, "etcd")).length;
+  const count = unlessRefused(() => masterCountOf(config.text));
+  const urls = unlessRefused(() => clientUrls(config.text))?.length;
+  const expected = stayingMasters(change).length;
+  const members = Object.keys(withRole(change.stays, "etcd")).length;
   if (count !== undefined && count !== expected)
     yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
   if (urls !== undefined && urls !== members)
@@ -69,7 +67,7 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
 
 /** Notes the Node of each new or leaving master whose Node has another name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
-  const pairs = hostNamesIn(allWithRole(change, "master")).flatMap((name) => {
+  const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
     const isNews = !(name in before) || name in change.leaves;
     return node === name || !isNews ? [] : [`${name} is the Node ${escapeControls(node)}`];

@@ -1,19 +1,17 @@
 /** Refused changes of the list: masters added and removed at once, a new address, a retired master's line put back. */
-import { type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
+import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
-import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
-import { hasRole, withRole } from "../../openshift/host/roles.ts";
+import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
+import { hasRole, stayingMasters } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";
 
 export const checkListChange: PreflightCheck = (_world, change, before) => {
   if (before === undefined) return {};
-  const added = hostNamesIn(withRole(change.stays, "master")).filter((name) => !(name in before));
-  const removed = hostNamesIn(before).filter((name) => !hasRole(change.stays, name, "master"));
-  const moved = hostNamesIn(withRole(change.stays, "master")).filter(
-    (name) => name in before && before[name] !== change.stays[name]?.address,
-  );
+  const added = stayingMasters(change).filter((name) => !(name in before));
+  const removed = Object.keys(before).filter((name) => !hasRole(change.stays, name, "master"));
+  const moved = stayingMasters(change).filter((name) => name in before && before[name] !== change.stays[name]?.address);
   const refusals = moved.map(
     (name) =>
       new Refusal(
@@ -34,7 +32,7 @@ export function refuseDeclaredAgain(
   before: HostAddresses | undefined,
   { retired, known }: { readonly retired: HostAddresses; readonly known: RememberedHosts },
 ): Refusal[] {
-  return typedEntries(retired).flatMap(([name]) => {
+  return Object.entries(retired).flatMap(([name]) => {
     if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, known[name]?.member !== undefined))
       return [];
     const { left } = known[name] ?? {};

@@ -7,15 +7,10 @@
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
 import type { Change, Foothold, RememberedHost, World } from "../../change/world.ts";
+import { filterKeys } from "../../collections.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import {
-  type HostAddresses,
-  type Unreachable,
-  ifReachable,
-  isReachable,
-  typedEntries,
-} from "../../openshift/host/facts.ts";
+import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { identityOf } from "../../openshift/host/identity.ts";
 import { addressesOf, asMasters, withRole } from "../../openshift/host/roles.ts";
 import { namesInInventory } from "../../openshift/inventory/files.ts";
@@ -67,7 +62,7 @@ export function judgeDepartures(world: World, change: Change, memory: LastUp): D
   const leaves = [...of("leaving"), ...of("named")].map(([name]) => name);
   const refusals = of("refused").map(([, { why }]) => why);
   return {
-    leaves: Object.fromEntries(typedEntries(addressesOf(change.leaves)).filter(([name]) => leaves.includes(name))),
+    leaves: filterKeys(addressesOf(change.leaves), (name) => leaves.includes(name)),
     named: Object.fromEntries(of("named").map(([name, { at }]) => [name, at])),
     over: Object.fromEntries(of("over").map(([name, { why }]) => [name, why])),
     refusals: refusals.length > 0 ? refusals : refuseOldState(verdicts, world, change, before),

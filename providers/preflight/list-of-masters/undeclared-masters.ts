@@ -2,7 +2,7 @@
 import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import { type HostAddresses, typedEntries } from "../../openshift/host/facts.ts";
+import type { HostAddresses } from "../../openshift/host/facts.ts";
 import { masterPaths, nodeServiceUnits } from "../../openshift/host/paths.ts";
 import { allWithRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -44,7 +44,7 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
 };
 
 /** Ids of the members that this check refuses, so that no other check does. */
-export const membersToldOf = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
+export const membersReported = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
   const reported =
     before === undefined
       ? judgeUndeclared(world, change)
@@ -70,8 +70,8 @@ const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(
 /** The name under which it left; where only its address is seen, by that. */
 const retiredNameOf = ({ name, addresses }: UndeclaredHost, { retired = {} }: Change): string | undefined =>
   name === ""
-    ? typedEntries(retired).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
-    : typedEntries(retired).find(([retiredName]) => retiredName === name)?.[0];
+    ? Object.entries(retired).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
+    : Object.entries(retired).find(([retiredName]) => retiredName === name)?.[0];
 
 /** @param before the masters of the last `up` */
 function judgeUnknownToState(

@@ -1,7 +1,6 @@
 /** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
-import { type Judgement, type PreflightCheck, hostNamesIn } from "../../change/judgement.ts";
+import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
-import { typedEntries } from "../../openshift/host/facts.ts";
 import { allWithRole, hasRole } from "../../openshift/host/roles.ts";
 import { Refusal, refusalTexts } from "../../text/refusal.ts";
 import {
@@ -24,7 +23,9 @@ const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
  */
 export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
   const { known, before } = memory;
-  const current = typedEntries(currentIdentities(world, change)).filter(([name]) => !isNewMaster(name, change, before));
+  const current = Object.entries(currentIdentities(world, change)).filter(
+    ([name]) => !isNewMaster(name, change, before),
+  );
   const changed = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) =>
       judgeIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, memory),
@@ -32,7 +33,7 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
   );
   const refusalsFor = (what: IdentityKind) =>
     changed.filter((entry) => entry.what === what).map(({ refusal }) => refusal);
-  const removes = hostNamesIn(change.leaves).length > 0;
+  const removes = Object.keys(change.leaves).length > 0;
   const forgotten = undeclaredBalancers(world, change, known).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
   );
@@ -40,7 +41,7 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
     (name) =>
       new Refusal(
         "balancer-forgotten",
-        `the load balancer ${name} is no longer declared, so its pools would keep ${hostNamesIn(change.leaves).join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
+        `the load balancer ${name} is no longer declared, so its pools would keep ${Object.keys(change.leaves).join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
         { about: name, risks: [forgottenBalancerRisk(name)] },
       ),
   );

@@ -2,7 +2,7 @@
 import type { PreflightCheck } from "../../change/judgement.ts";
 import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
-import { type ClockDifference, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { type ClockDifference, isReachable } from "../../openshift/host/facts.ts";
 import { allWithRole } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 
@@ -22,7 +22,7 @@ export const checkClocks: PreflightCheck = (world, change) => {
 
 function wrongClocks(world: World, change: Change): { name: string; text: string }[] {
   const hosts = allWithRole(change, "master", "etcd");
-  const clocks = typedEntries(world.hosts).flatMap(([name, facts]) => {
+  const clocks = Object.entries(world.hosts).flatMap(([name, facts]) => {
     const ahead = isReachable(facts) && name in hosts ? facts.identity.ahead : undefined;
     return ahead === undefined ? [] : [{ name, ahead }];
   });

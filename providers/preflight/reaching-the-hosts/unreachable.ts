@@ -1,11 +1,11 @@
 /** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
-import { type PreflightCheck, hostNamesIn, trueUnlessRefused } from "../../change/judgement.ts";
+import { type PreflightCheck, trueUnlessRefused } from "../../change/judgement.ts";
 import { memberOfHost, stayingEtcd } from "../../change/members.ts";
 import { isLeftInCluster } from "../../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../../change/world.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { asMasters, hasRole, withRole } from "../../openshift/host/roles.ts";
+import { asMasters, hasRole, stayingMasters, withRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { brokenHosts, orRetireInstead } from "../broken-hosts.ts";
@@ -15,7 +15,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(withRole(change.stays, "master", "etcd")).flatMap((name) => [
     ...refuseStayingHost(name, world, change, before),
   ]),
-  passing: hostNamesIn(withRole(change.stays, "master")).flatMap((name) => {
+  passing: stayingMasters(change).flatMap((name) => {
     const facts = world.hosts[name];
     // a master whose etcd is ill is refused for that
     if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
@@ -102,10 +102,7 @@ export function isStillNamed(name: string, world: World, change: Change, before:
 
 /** One cause, such as the key or the link, keeps all hosts silent; any other refusal would follow from it. */
 export function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
-  const hosts = [
-    ...hostNamesIn(withRole(change.stays, "master")).map((name) => world.hosts[name]),
-    ...Object.values(world.balancers),
-  ];
+  const hosts = [...stayingMasters(change).map((name) => world.hosts[name]), ...Object.values(world.balancers)];
   const causes = new Set(hosts.map((facts) => (facts === undefined || isReachable(facts) ? "" : facts.unreachable)));
   const [cause = ""] = causes;
   return hosts.length < 2 || causes.size > 1 || cause === ""

@@ -3,7 +3,7 @@ import { possibleNodes } from "../../change/host-names.ts";
 import type { Change, World } from "../../change/world.ts";
 import type { ClusterFacts } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
-import { type HostAddresses, isReachable, typedEntries } from "../../openshift/host/facts.ts";
+import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
 import { nodeNameOf } from "../../openshift/host/identity.ts";
 import { addressesOf, allWithRole, hasRole, withRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -20,7 +20,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
   const { stays, leaves, settings } = change;
   const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
   const all = Object.keys({ ...stays, ...leaves, ...settings.loadBalancers });
-  return typedEntries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
+  return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
     const hostnames = [facts.identity.hostname, facts.identity.fullName ?? ""].filter((hostname) => hostname !== "");
@@ -59,7 +59,7 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
 export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { stays, leaves } = change;
-  const unlearnt = typedEntries(addressesOf(leaves)).flatMap(([name, address]) => {
+  const unlearnt = Object.entries(addressesOf(leaves)).flatMap(([name, address]) => {
     const node = cluster.nodes.find(
       (candidate) => candidate.address !== undefined && isSameAddress(candidate.address, address),
     );
@@ -72,7 +72,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       { about: name },
     );
   });
-  const wrong = typedEntries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
+  const wrong = Object.entries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
     const nodeAddress = nodeAddressOf(cluster, name);
     if (nodeAddress === "" || isSameAddress(nodeAddress, declared)) return [];
     const other = cluster.nodes.find(
@@ -94,7 +94,7 @@ export function refuseUnknownAddresses({ cluster }: World, { stays }: Change): R
   const { nodes, endpoints } = cluster;
   const isServed = (address: string): boolean =>
     endpoints.addresses.some((endpoint) => isSameAddress(endpoint, address));
-  return typedEntries(withRole(stays, "master")).flatMap(([name, declared]) => {
+  return Object.entries(withRole(stays, "master")).flatMap(([name, declared]) => {
     const nodeAddress = nodeAddressOf(cluster, name);
     const isKnown = isServed(declared) || nodes.some(({ address = "" }) => isSameAddress(address, declared));
     if (isKnown || !isServed(nodeAddress)) return [];

@@ -1,4 +1,4 @@
-/** Pure: the script that replaces a file on its host. Its standard input is the new content. */
+/** The script that replaces a file on its host. Its standard input is the new content. */
 import { sh } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
 

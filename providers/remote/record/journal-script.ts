@@ -1,4 +1,4 @@
-/** Pure: the shell that writes lines into a host's journal, in front of a script that is sent anyway. */
+/** The shell that writes lines into a host's journal, in front of a script that is sent anyway. */
 import { sh } from "../../text/quote.ts";
 
 /** Syslog's word for who wrote it: `journalctl -t openshift-masters`. */

@@ -1,9 +1,9 @@
-/** The record read back: lines → runs, with what became of each. Pure. */
+/** The record read back: lines → runs, with what became of each. */
 import type {
   CommandBegins,
   CommandEnds,
-  RecordEntry,
   HostNote,
+  RecordEntry,
   ResourceEnds,
   RunBegins,
   RunEnds,

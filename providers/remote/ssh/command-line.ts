@@ -1,4 +1,4 @@
-/** Pure: how a script is put into the one string an SSH exec request carries. */
+/** How a script is put into the one string an SSH exec request carries. */
 
 /** How a command is sent. */
 export interface Wrapping {

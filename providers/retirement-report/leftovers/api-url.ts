@@ -7,10 +7,10 @@ import { z } from "zod";
 import type { Change, World } from "../../change/world.ts";
 import { apiThroughBalancer } from "../../openshift/haproxy/switch.ts";
 import { bracketed, canonicalAddress } from "../../openshift/host/addresses.ts";
-import { typedEntries, isReachable } from "../../openshift/host/facts.ts";
+import { isReachable } from "../../openshift/host/facts.ts";
 import { identityOf, usualApiPort } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { withRole } from "../../openshift/host/roles.ts";
+import { stayingMasters } from "../../openshift/host/roles.ts";
 import { apiCertificatePath } from "../../openshift/master/certificates.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import type { ApiUrl } from "./places.ts";
@@ -24,7 +24,7 @@ interface ApiServer {
 
 /** For each staying host: a name in all masters' certificates, else the host's own, else how to look one up. */
 export function apiUrls(world: World, change: Change): (host: string) => ApiUrl {
-  const masters = Object.keys(withRole(change.stays, "master")).flatMap((name): ApiServer[] => {
+  const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [{ name, facts, settings: apiSettings(facts) }] : [];
   });
@@ -50,7 +50,7 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
   const isProved = (host: string) =>
     masters.length > 0 && !isLeaving(host, world, change) && masters.every((master) => isShown(host, master));
   const proved = candidates.filter((url) => isProved(hostIn(url)));
-  const masterNames = new Set(Object.keys(withRole(change.stays, "master")).flatMap((name) => namesOf(name, change)));
+  const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
   const best = proved.find((url) => !masterNames.has(canonicalAddress(hostIn(url)))) ?? proved[0];
   return best && urlWithPort(best);
 }
@@ -76,7 +76,7 @@ const usedUrls = (name: string, { leftovers }: World): string[] => {
 };
 
 const declaredUrls = ({ balancers }: World, { settings }: Change): string[] =>
-  typedEntries(settings.loadBalancers).flatMap(([name, entry]) => {
+  Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
     if (entry.kind !== "haproxy") return [`https://${bracketed(name)}:${entry.apiPort}`];
     const facts = balancers[name];
     const api = `https://${apiThroughBalancer(entry, isReachable(facts) ? facts : undefined)}`;

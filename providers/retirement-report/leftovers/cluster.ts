@@ -3,7 +3,7 @@
  * that the cluster lacks is no error.
  */
 import { clusterShell } from "../../openshift/cluster/probe.ts";
-import { answerParts, scriptInParts } from "../../openshift/host/framed-answers.ts";
+import { answerParts, partUtf8, scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../../text/quote.ts";
 import type { HostPatterns } from "./words.ts";
 
@@ -115,7 +115,7 @@ part cluster leftovers`);
 
 /** Reads the output of `clusterLeftoversScript`; malformed lines are ignored. */
 export function clusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
-  const text = Buffer.from(answerParts(stdout).get("cluster")?.bytes ?? []).toString("utf8");
+  const text = partUtf8(answerParts(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);
   const named = lines.flatMap((line): ObjectMention[] => {
     const [, n = "", kind = "", namespace = "", name = "", key = ""] =

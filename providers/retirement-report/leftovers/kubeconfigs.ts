@@ -1,4 +1,4 @@
-/** Pure: which API the kubeconfigs of a host lead to, asked so that no key, token or name of a user comes back. */
+/** Which API the kubeconfigs of a host lead to, asked so that no key, token or name of a user comes back. */
 import { parse } from "yaml";
 import { z } from "zod";
 import { escapeControls } from "../../text/quote.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, RememberedHosts, World } from "../../../providers/change/world.ts";
-import { isReachable, typedEntries } from "../../../providers/openshift/host/facts.ts";
+import { isReachable } from "../../../providers/openshift/host/facts.ts";
 import {
   type LastUp,
   currentIdentities,
@@ -164,7 +164,7 @@ describe("a wrong host at a known address", () => {
     const so = withEtcd(world, ({ members }) => ({
       members: members.map((one) => ({ ...one, id: `a${one.id.slice(1)}` })),
     }));
-    assert.equal(checkChangedHosts(so, same, memory(known)).notes.length, typedEntries(mastersOf(4)).length);
+    assert.equal(checkChangedHosts(so, same, memory(known)).notes.length, Object.entries(mastersOf(4)).length);
   });
   it("a member that is gone is none that changed: the one that leaves was removed", () => {
     const so = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));

@@ -1,7 +1,7 @@
-/** Pure: what an edit of an inventory changes for Ansible. Messages hold no values: any may be a secret. */
+/** What an edit of an inventory changes for Ansible. Messages hold no values: any may be a secret. */
 import { Refusal } from "../../../text/refusal.ts";
 import type { VariableValue, Variables } from "./inventory.ts";
-import type { ResolvedInventory, ResolvedGroup, ResolvedHost } from "./resolve.ts";
+import type { ResolvedGroup, ResolvedHost, ResolvedInventory } from "./resolve.ts";
 
 /** What may change. */
 export interface IntendedChange {

@@ -1,4 +1,4 @@
-/** Pure: how a host becomes the first of a group, in whichever form the inventory is written. */
+/** How a host becomes the first of a group, in whichever form the inventory is written. */
 import { Refusal } from "../../../text/refusal.ts";
 import type { HostIdentity } from "../../host/identity.ts";
 import { namesOfHost } from "./host-names.ts";

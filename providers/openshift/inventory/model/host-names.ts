@@ -1,9 +1,9 @@
-/** Pure: under which names an inventory lists a host of the cluster. */
+/** Under which names an inventory lists a host of the cluster. */
 import { Refusal } from "../../../text/refusal.ts";
 import { addressMatcher } from "../../host/addresses.ts";
 import type { HostIdentity } from "../../host/identity.ts";
 import type { Inventory } from "./inventory.ts";
-import { type ResolvedInventory, type ResolvedHost, variableOf } from "./resolve.ts";
+import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
 
 /**
  * The names under which the inventory lists the host: its own name or address, or an alias whose `ansible_host` (on

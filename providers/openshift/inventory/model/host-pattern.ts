@@ -1,4 +1,4 @@
-/** Pure: a host's word as Ansible's `parse_address` takes it apart. */
+/** A host's word as Ansible's `parse_address` takes it apart. */
 import { expandPattern } from "./ranges.ts";
 
 /** A host's name or range, without port and brackets. */

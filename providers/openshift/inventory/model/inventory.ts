@@ -1,4 +1,4 @@
-/** Pure: what one inventory file declares, in whichever form it is written. */
+/** What one inventory file declares, in whichever form it is written. */
 import type { RefusalCode } from "../../../text/refusal-codes.ts";
 import { Refusal } from "../../../text/refusal.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Pure: what an inventory means to Ansible: every host with all its groups and its merged variables.
+ * What an inventory means to Ansible: every host with all its groups and its merged variables.
  * Variables: `all`, then the other groups by depth, `ansible_group_priority` and name, then the host's own; the last wins.
  */
 import { Refusal } from "../../../text/refusal.ts";

@@ -1,8 +1,8 @@
-/** Pure: an anchor on a leaving host's lines that other lines use moves to the first of those, with its content. */
-import { type Alias, isAlias, isCollection, type Node, visit } from "yaml";
+/** An anchor on a leaving host's lines that other lines use moves to the first of those, with its content. */
+import { type Alias, type Node, isAlias, isCollection, visit } from "yaml";
 import { refuseLine } from "../model/inventory.ts";
-import { type HostPair, nodesOfPair, type YamlInventory } from "./read.ts";
-import { eolOfText, lineEnd, lineStart, type Splice } from "./splice.ts";
+import { type HostPair, type YamlInventory, nodesOfPair } from "./read.ts";
+import { type Splice, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
 export const anchorsOfPair = ({ written }: HostPair): AnchoredNode[] =>
   (written ? nodesOfPair(written.pair) : []).filter(

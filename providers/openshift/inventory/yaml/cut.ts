@@ -1,10 +1,10 @@
-/** Pure: which bytes of a YAML inventory a host's pair takes, in block and in flow, and what stands there without it. */
+/** Which bytes of a YAML inventory a host's pair takes, in block and in flow, and what stands there without it. */
 import { isScalar } from "yaml";
 import { type GroupPlace, refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
 import { anchorsOfPair, handOnAnchors } from "./anchors.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
-import { eolOfText, lineEnd, lineStart, type Splice, applySplices } from "./splice.ts";
+import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
 /** Takes the pairs of these names out of a YAML inventory; see `drop` of an `InventoryFile`. */
 export function dropFromYaml(file: YamlInventory, names: ReadonlySet<string>): { text: string; dropped: GroupPlace[] } {

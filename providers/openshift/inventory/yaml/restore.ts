@@ -1,5 +1,5 @@
 /**
- * Pure: puts a host back into a YAML inventory, by undoing its removal. The host is taken out of the former file, and each change that
+ * Puts a host back into a YAML inventory, by undoing its removal. The host is taken out of the former file, and each change that
  * this makes is made the other way round in the present file, at the lines with the same keys. So a pair, a range, a flow mapping and
  * an anchor come back byte for byte.
  */

@@ -1,4 +1,4 @@
-/** Pure: changes of a text by offsets. */
+/** Changes of a text by offsets. */
 
 /** Replaces the text between two offsets. */
 export interface Splice {

@@ -1,10 +1,10 @@
-/** Pure: a host becomes the first of a group of a YAML inventory; see `toFrontOfIni`. */
+/** A host becomes the first of a group of a YAML inventory; see `toFrontOfIni`. */
 import type { MoveToFront } from "../model/first.ts";
 import { refuseLine } from "../model/inventory.ts";
 import { patternsWithout } from "../model/ranges.ts";
-import { joinPairs, placeOfPair, removePair, pairWithPattern } from "./cut.ts";
+import { joinPairs, pairWithPattern, placeOfPair, removePair } from "./cut.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
-import { lineStart, type Splice, applySplices } from "./splice.ts";
+import { type Splice, applySplices, lineStart } from "./splice.ts";
 
 /** @throws Refusal naming the line that cannot be split or moved */
 export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront): string {

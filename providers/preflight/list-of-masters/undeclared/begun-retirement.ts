@@ -8,8 +8,8 @@ import type { BalancerFacts } from "../../../openshift/haproxy/facts.ts";
 import { addressPart } from "../../../openshift/haproxy/servers.ts";
 import { apiLines, identityAtBalancer } from "../../../openshift/haproxy/switch.ts";
 import { canonicalAddress, mayBeSameHost } from "../../../openshift/host/addresses.ts";
-import { isReachable, typedEntries } from "../../../openshift/host/facts.ts";
-import { withRole } from "../../../openshift/host/roles.ts";
+import { isReachable } from "../../../openshift/host/facts.ts";
+import { stayingMasters } from "../../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../../openshift/master/facts.ts";
 import { unlessRefused } from "../../../text/refusal.ts";
 import type { UndeclaredHost } from "./hosts.ts";
@@ -20,16 +20,14 @@ export const isApiDisabled = ({ pods, disabledPods }: MasterFacts): boolean =>
 
 /** The haproxies whose API pool lacks this host's server line. */
 export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
-  typedEntries(world.balancers).flatMap(([name, facts]) => {
+  Object.entries(world.balancers).flatMap(([name, facts]) => {
     const isIn = sightings.some(({ place, at }) => place === "server" && at === name);
     return !isIn && isReachable<BalancerFacts>(facts) && hasPool(facts, change) ? [name] : [];
   });
 
 const hasPool = (facts: BalancerFacts, change: Change): boolean =>
   isCertain(() =>
-    Object.keys(withRole(change.stays, "master")).some(
-      (host) => apiLines(facts.config, identityAtBalancer(facts, host, change)).length > 0,
-    ),
+    stayingMasters(change).some((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)).length > 0),
   );
 
 /**

@@ -7,9 +7,9 @@ import type { BalancerFacts } from "../../../openshift/haproxy/facts.ts";
 import { addressPart } from "../../../openshift/haproxy/servers.ts";
 import { apiLines, identityAtBalancer } from "../../../openshift/haproxy/switch.ts";
 import { canonicalAddress, isIpLiteral } from "../../../openshift/host/addresses.ts";
-import { type HostAddresses, isReachable, typedEntries } from "../../../openshift/host/facts.ts";
+import { type HostAddresses, isReachable } from "../../../openshift/host/facts.ts";
 import { identityOf } from "../../../openshift/host/identity.ts";
-import { withRole } from "../../../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../../../openshift/host/roles.ts";
 import type { Inventories } from "../../../openshift/inventory/files.ts";
 import { pythonString } from "../../../openshift/inventory/model/host-names.ts";
 import { variableOf } from "../../../openshift/inventory/model/resolve.ts";
@@ -67,11 +67,11 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
   return [
     ...etcdSightings(world, change),
     ...clusterSightings(world),
-    ...typedEntries(world.balancers).flatMap(([name, facts]) =>
+    ...Object.entries(world.balancers).flatMap(([name, facts]) =>
       isReachable<BalancerFacts>(facts) ? sightingsOrNone(() => balancerSightings(name, facts, change)) : [],
     ),
     ...sightingsOrNone(() => inventorySightings(world)),
-    ...Object.keys(withRole(change.stays, "master")).flatMap((host) => {
+    ...stayingMasters(change).flatMap((host) => {
       const facts = world.hosts[host];
       return isReachable(facts) ? fileSightings(host, facts) : [];
     }),
@@ -100,9 +100,7 @@ function clusterSightings({ cluster }: World): Sighting[] {
 
 /** Servers of the API in the very sections in which the declared masters' are. */
 function balancerSightings(name: string, facts: BalancerFacts, change: Change): Sighting[] {
-  const api = Object.keys(withRole(change.stays, "master")).flatMap((host) =>
-    apiLines(facts.config, identityAtBalancer(facts, host, change)),
-  );
+  const api = stayingMasters(change).flatMap((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)));
   const ports = new Map(api.map(({ section, port }) => [section, port]));
   return serverEntries(facts.config)
     .filter(({ section, port }) => ports.has(section) && ports.get(section) === port)

@@ -8,7 +8,7 @@
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
 import { canonicalAddress } from "../../../openshift/host/addresses.ts";
-import { type HostAddresses, isReachable, typedEntries } from "../../../openshift/host/facts.ts";
+import { type HostAddresses, isReachable } from "../../../openshift/host/facts.ts";
 import { masterPaths } from "../../../openshift/host/paths.ts";
 import { withRole } from "../../../openshift/host/roles.ts";
 import { isAddress, isHostName } from "../../../settings.ts";
@@ -167,7 +167,7 @@ const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean
 
 /** A load balancer, node or bastion that is declared with its name or address. */
 function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
-  const others = [...typedEntries<object>(settings.loadBalancers), ...typedEntries<object>(settings.nodes)];
+  const others = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
   const words = new Set([name, ...addresses].map(canonicalAddress));
   const bastion = settings.ssh.bastion?.host;
   if (bastion !== undefined && words.has(canonicalAddress(bastion))) return bastion;

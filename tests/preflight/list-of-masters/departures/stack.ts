@@ -95,7 +95,7 @@ function sessionOf(
       }) as unknown as ReturnType<LookAccess["host"]>,
   };
   const looks = new CachedLooks(access);
-  const telling = {
+  const pages = {
     judged: (_label: string, judgement: Judgement) => notes.push(...inTexts(judgement).notes),
     planned: (_kind: unknown, label: string, steps: readonly Step[]) => {
       planned(label, steps);
@@ -106,7 +106,7 @@ function sessionOf(
     changed: () => undefined,
     showDrift: () => Promise.resolve(),
     showEnd: () => Promise.resolve(),
-    voice: { isHeard: true, tellsAll: false, command: { terminal: false }, now: () => undefined },
+    log: { hasEngine: true, showsAll: false, command: { terminal: false }, now: () => undefined },
   };
   const look = async (change: Change, begun?: ReadonlySet<string>, asks: readonly ExtraFacts[] = []) => {
     const seen = await looks.at(change, begun, asks.includes("undeclared") ? ["undeclared"] : []);
@@ -116,7 +116,7 @@ function sessionOf(
     return { ...seen, world: { ...seen.world, local, ...budgets } };
   };
   const session = Object.assign(new Learning(), access, {
-    telling,
+    pages,
     look,
     forget: () => {
       looks.forget();

@@ -6,7 +6,7 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import type { ClusterProof } from "../cluster-proof/plan.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
 import { planDocument, planHash } from "../pages/document.ts";
 import { endPage } from "../pages/end-page.ts";
 import { roundDuration } from "../pages/layout.ts";
@@ -26,7 +26,7 @@ interface ShownPart extends PlannedPart {
 }
 
 export class RunPages {
-  readonly voice = new EngineLog();
+  readonly log = new EngineLog();
   /** Is this the process of a preview? */
   previews = false;
   readonly #archive: string;
@@ -76,30 +76,30 @@ export class RunPages {
     for (const part of this.#parts) {
       if (part.label !== label || part.open.length > 0) continue;
       Object.assign(part, { due: true, open });
-      if (this.voice.isHeard) this.detail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
+      if (this.log.hasEngine) this.detail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
     }
   }
 
   /** A detail for `--diff`: a preview shows it in front of the plan, any other run at once. */
   detail(label: string, text: string): void {
-    if (!this.voice.isHeard || (this.voice.command.diff && !this.previews)) this.voice.now(undefined, label, text);
-    else if (this.voice.command.diff) this.#details.push(...text.split("\n").map((line) => `[${label}] ${line}`));
+    if (!this.log.hasEngine || (this.log.command.diff && !this.previews)) this.log.now(undefined, label, text);
+    else if (this.log.command.diff) this.#details.push(...text.split("\n").map((line) => `[${label}] ${line}`));
   }
 
   /** Something changed since the last `up`: `pulumi refresh` tells it, a plan has it among its steps. */
   changed(label: string, text: string): void {
-    if (!this.voice.isHeard) this.voice.now(undefined, label, text);
+    if (!this.log.hasEngine) this.log.now(undefined, label, text);
     else this.#drift.push(`[${label}] ${text}`);
   }
 
   /** Called after the last resource of `pulumi refresh`. */
   async showDrift(): Promise<void> {
-    if (this.voice.isHeard && this.voice.command.refreshes) await this.voice.page(this.#drift.splice(0).join("\n"));
+    if (this.log.hasEngine && this.log.command.refreshes) await this.log.page(this.#drift.splice(0).join("\n"));
   }
 
   /** Called after the last resource of a preview. @returns a refusal if the plan is not the approved one */
   async showPlan(world: World, change: Change, before: HostAddresses | undefined): Promise<Refusal | undefined> {
-    if (!this.voice.isHeard) return undefined;
+    if (!this.log.hasEngine) return undefined;
     const parts = this.#parts.filter(({ due }) => due);
     const plan: Plan = {
       world,
@@ -116,9 +116,9 @@ export class RunPages {
     const name = planHash(outlineOf(plan));
     const refusal = refusalUnlessApproved(name);
     if (refusal !== undefined) return refusal;
-    const more = this.voice.command.diff ? [] : ["every file and command: --diff"];
+    const more = this.log.command.diff ? [] : ["every file and command: --diff"];
     const page = planPage(plan, [`plan ${name}`, ...more].join(" · "));
-    await this.voice.page([...this.#details, ...(this.#details.length === 0 ? [] : [""]), page].join("\n"));
+    await this.log.page([...this.#details, ...(this.#details.length === 0 ? [] : [""]), page].join("\n"));
     return undefined;
   }
 
@@ -136,7 +136,7 @@ export class RunPages {
     const { step, since } = now;
     const left = (await usualSeconds(this.#archive))(step) - (Date.now() - since) / 1000;
     const time = left > 1 ? `, about ${roundDuration(left)} more` : "";
-    await this.voice.page(
+    await this.log.page(
       `interrupted. First the step in hand ends: ${stepLabel(step)}${time}. No other is begun; \`pulumi up\` goes on from there.`,
     );
   }
@@ -154,10 +154,10 @@ export class RunPages {
 
   /** Called after the last resource of an update; shows nothing if no step was done. */
   async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
-    if (!this.voice.isHeard || this.#done.length === 0) return;
+    if (!this.log.hasEngine || this.#done.length === 0) return;
     const page = endPage({
       retired: Object.keys(change.leaves).filter((name) => before !== undefined && name in before),
-      adopted: before === undefined ? Object.keys(withRole(change.stays, "master")) : [],
+      adopted: before === undefined ? stayingMasters(change) : [],
       steps: this.#done.length,
       seconds: (Date.now() - this.#since) / 1000,
       standing: standingNow(world, change),
@@ -167,6 +167,6 @@ export class RunPages {
       leftBehind: this.#leftBehind,
       never: neverAgain({ world, change }),
     });
-    await this.voice.page(page);
+    await this.log.page(page);
   }
 }

@@ -68,7 +68,7 @@ await main(async () => {
       await each(masters, (n) => plain(tree, n));
       const rounds = [];
       for (let round = 0; round < 3; round += 1) {
-        // what one has written and not brought to disk must not be written on the other's time
+        // one candidate's unwritten data must not be flushed during the other's time
         execFileSync("sync");
         const baseline = await seconds(() => each(masters, (n) => plain(tree, n)));
         rmSync(join(root, "there"), { recursive: true, force: true });
@@ -95,7 +95,7 @@ await main(async () => {
       );
       for (let n = 0; n < masters; n += 1) rmSync(join(root, `kept-${n}`), { force: true });
       const median = rounds.toSorted((a, b) => a.ratio - b.ratio)[1] ?? { baseline: 0, backup: 1, ratio: 0, memory: 0 };
-      const memory = Math.max(...rounds.map((one) => one.memory));
+      const memory = Math.max(...rounds.map((round) => round.memory));
       const speed = (time: number) => `${(size / time).toFixed(0)} MB/s (${time.toFixed(1)} s)`;
       console.log(
         `${what}: ssh tar ${speed(median.baseline)}, backup ${speed(median.backup)}, ratio ${median.ratio.toFixed(2)} (median of 3); the same work by hand ${speed(byHand)}; memory +${memory.toFixed(0)} MiB`,

@@ -83,8 +83,8 @@ ${ocCommand} adm drain ${name} --ignore-daemonsets --delete-local-data --force -
       "etcd",
       async () => {
         const members = (await runOnHost(firstMaster, etcdctlAsFirst("member list"))).split("\n");
-        const own = members.find((line) => line.includes(`//${address}:2380`)) ?? "";
-        await runOnHost(firstMaster, etcdctlAsFirst(`member remove ${own.split(",")[0] ?? ""}`));
+        const member = members.find((line) => line.includes(`//${address}:2380`)) ?? "";
+        await runOnHost(firstMaster, etcdctlAsFirst(`member remove ${member.split(",")[0] ?? ""}`));
         await runOnHost(leaving, switchOffScript("etcd.yaml", 2379));
       },
     ],

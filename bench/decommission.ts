@@ -113,7 +113,7 @@ function printMeasured(name: string, { seconds, steps, clients }: Measured): voi
     `${name}: ${seconds.toFixed(0)} s; ${[...steps].map(([step, took]) => `${step} ${took.toFixed(1)}`).join(", ")}`,
   );
   showProgress(`${name}: ${loadInWords(clients)}`);
-  for (const one of clients.failed.slice(0, 5)) showProgress(`  ${one}`);
+  for (const message of clients.failed.slice(0, 5)) showProgress(`  ${message}`);
 }
 
 await main(async () => {

@@ -9,9 +9,9 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { flannelNetwork } from "../providers/flannel-network/resource.ts";
 import { engineProvider } from "../providers/lifecycle/provider.ts";
 import { Session } from "../providers/lifecycle/session.ts";
-import { flannelNetwork } from "../providers/flannel-network/resource.ts";
 import { checkSettings } from "../providers/settings.ts";
 import { startSshd } from "../tests/remote/sshd.ts";
 import { main, showProgress } from "../tools/say.ts";
@@ -135,11 +135,11 @@ await main(async () => {
     console.log = quiet;
     const outs = result?.outs as { pending: string[] };
     const undone = addresses.filter(
-      (one) => one !== leaving && readFileSync(confAt(one), "utf8") !== confOf(stayingMasters),
+      (address) => address !== leaving && readFileSync(confAt(address), "utf8") !== confOf(stayingMasters),
     );
     const some = Object.keys(manyNodes).flatMap((name) => chains.get(name) ?? []);
     const took = some.map(({ from, to }) => (to - from) / 1000);
-    const sum = took.reduce((all, one) => all + one, 0);
+    const sum = took.reduce((all, time) => all + time, 0);
     const slowest = Math.max(...took);
     const wall = (Math.max(...some.map(({ to }) => to)) - Math.min(...some.map(({ from }) => from))) / 1000;
     const ideal = Math.max(slowest, sum / atOnce);
@@ -156,7 +156,7 @@ await main(async () => {
   } finally {
     await session.close();
     await sshd.stop();
-    for (const one of hosts) one.kill();
+    for (const child of hosts) child.kill();
     rmSync(hostsFolder, { recursive: true, force: true });
   }
 });

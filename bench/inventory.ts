@@ -29,16 +29,17 @@ function measure(): number {
   const host = { name: "master-1.example.com", addresses: ["10.255.0.1"] };
   const first = best(1, () => dropFromInventory(text, host, "ini"));
   const edit = best(20, () => dropFromInventory(text, host, "ini"));
-  const told = (what: string, ms: number): void => showProgress(`${what.padEnd(58)} ${ms.toFixed(0).padStart(6)} ms`);
+  const printTime = (what: string, ms: number): void =>
+    showProgress(`${what.padEnd(58)} ${ms.toFixed(0).padStart(6)} ms`);
   showProgress(`5,000 hosts, ${text.split("\n").length - 1} lines, ${gone.length} of them go`);
-  told("edited, the first time in a process", first);
-  told("edited", edit);
+  printTime("edited, the first time in a process", first);
+  printTime("edited", edit);
   const yaml = largeYamlInventory(5000);
-  told(
+  printTime(
     "as YAML: its parser alone, as lean as it can be",
     best(5, () => parseDocument(yaml, { logLevel: "silent", prettyErrors: false, strict: false, uniqueKeys: false })),
   );
-  told(
+  printTime(
     "as YAML: edited",
     best(5, () => dropFromInventory(yaml, host, "yaml")),
   );
@@ -52,12 +53,12 @@ function measure(): number {
     const path = join(folder, "hosts.ini");
     writeFileSync(path, text);
     if (withoutAnsible === false) {
-      const one = best(1, () => readWithAnsible([{ files: [["hosts.ini", "[all]\n"]] }]));
-      told(
+      const single = best(1, () => readWithAnsible([{ files: [["hosts.ini", "[all]\n"]] }]));
+      printTime(
         "Ansible's library: parsed, without starting Python",
-        best(3, () => readWithAnsible([{ files: [["hosts.ini", text]] }])) - one,
+        best(3, () => readWithAnsible([{ files: [["hosts.ini", text]] }])) - single,
       );
-      told(
+      printTime(
         "ansible-inventory --list",
         best(3, () => spawnSync("ansible-inventory", ["-i", path, "--list"], { maxBuffer: 2 ** 30 })),
       );

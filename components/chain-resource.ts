@@ -1,8 +1,8 @@
 /** What all resources of the chain have in common, as a program and the engine see them. */
 import * as pulumi from "@pulumi/pulumi";
+import { shim } from "../providers/dynamic.ts";
 import { declaredInputs } from "../providers/lifecycle/declared-resources.ts";
 import type { ResourceKind } from "../providers/lifecycle/resource-definition.ts";
-import { shim } from "../providers/dynamic.ts";
 import type { Settings } from "../providers/settings.ts";
 
 export abstract class ChainResource extends pulumi.CustomResource {
@@ -17,7 +17,8 @@ export abstract class ChainResource extends pulumi.CustomResource {
     name = kind.name ?? kind.type,
   ) {
     const type = `pulumi-nodejs:dynamic/openshift:${kind.type}`;
-    // the provider shows beside its row what it does, and is not told which row that is; an output of the parent would make the resource wait for itself
+    // the provider needs the URN to show progress in this row; an output of the parent would make the resource wait for
+    // itself
     const urn = new Promise<string>((known) => {
       pulumi.createUrn(name, type, options.parent).apply(known);
     });

@@ -28,7 +28,7 @@ export class CommandPool extends local.Command {
         update: command,
         // the pool stays readable in a preview: only the administrator's values are secret
         environment: { ...Object.fromEntries(secrets), ...poolEnvironment(name, args.servers) },
-        // what the commands print is shown when they fail, and else nowhere: it may hold what only they know
+        // the commands' output may hold secrets, so it is shown only when they fail
         logging: local.Logging.None,
         addPreviousOutputInEnv: false,
       },

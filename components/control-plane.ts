@@ -53,37 +53,42 @@ export class ControlPlane extends pulumi.ComponentResource {
       return made;
     };
 
-    // before everything else, and only if it is needed: the engine looks for this plugin, or fails, when it meets the provider, not before
+    // declared first, and only if needed: the engine looks for the plugin when it meets this provider
     const isCommand = Object.values(settings.loadBalancers).some(({ kind }) => kind === "command");
-    const commands = isCommand ? { provider: next((o) => new Provider("command", {}, o)) } : {};
+    const commands = isCommand ? { provider: next((options) => new Provider("command", {}, options)) } : {};
     const provider =
-      Object.keys(given).length === 0 ? {} : { provider: next((o) => new SettingsProvider("settings", read, o)) };
+      Object.keys(given).length === 0
+        ? {}
+        : { provider: next((options) => new SettingsProvider("settings", read, options)) };
 
     const chain: ChainResource[] = [];
     const resource = <R extends ChainResource>(make: (options: pulumi.CustomResourceOptions) => R): R => {
-      const made = next((o) => make({ ...o, ...provider }));
+      const made = next((options) => make({ ...options, ...provider }));
       chain.push(made);
       return made;
     };
-    const preflight = resource((o) => new Preflight(settings, o));
-    const backup = resource((o) => new MasterBackup(settings, o));
-    const snapshot = resource((o) => new EtcdSnapshot(settings, o));
-    const authority = resource((o) => new CertificateAuthority(settings, o));
+    const preflight = resource((options) => new Preflight(settings, options));
+    const backup = resource((options) => new MasterBackup(settings, options));
+    const snapshot = resource((options) => new EtcdSnapshot(settings, options));
+    const authority = resource((options) => new CertificateAuthority(settings, options));
     const pools = Object.entries(settings.loadBalancers).map(([balancer, entry]) => {
       if (entry.kind === "haproxy")
-        return [balancer, resource((o) => new LoadBalancerPool(balancer, settings, o)).pools];
+        return [balancer, resource((options) => new LoadBalancerPool(balancer, settings, options)).pools];
       const servers = withPort(addressesOf(settings.masters), entry.apiPort);
-      return [balancer, next((o) => new CommandPool(balancer, { ...entry, servers }, { ...o, ...commands })).pools];
+      return [
+        balancer,
+        next((options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands })).pools,
+      ];
     });
-    resource((o) => new NodeDrain(settings, o));
-    resource((o) => new StaticPods(settings, o));
-    const membership = resource((o) => new EtcdMembership(settings, o));
-    resource((o) => new MasterConfig(settings, o));
-    resource((o) => new FlannelNetwork(settings, o));
-    const service = resource((o) => new ServiceEndpoints(settings, o));
-    resource((o) => new NodeRemoval(settings, o));
-    const inventory = resource((o) => new AnsibleInventory(settings, o));
-    const report = resource((o) => new RetirementReport(settings, o));
+    resource((options) => new NodeDrain(settings, options));
+    resource((options) => new StaticPods(settings, options));
+    const membership = resource((options) => new EtcdMembership(settings, options));
+    resource((options) => new MasterConfig(settings, options));
+    resource((options) => new FlannelNetwork(settings, options));
+    const service = resource((options) => new ServiceEndpoints(settings, options));
+    resource((options) => new NodeRemoval(settings, options));
+    const inventory = resource((options) => new AnsibleInventory(settings, options));
+    const report = resource((options) => new RetirementReport(settings, options));
 
     this.masters = preflight.masters.apply((declared) => Object.keys(declared ?? {}).sort());
     this.backups = backup.backups;
@@ -94,7 +99,7 @@ export class ControlPlane extends pulumi.ComponentResource {
     this.endpoints = service.endpoints;
     this.inventory = inventory.inventory;
     this.report = report.report;
-    // what a load balancer's own command did is known to it alone
+    // the effect of a load balancer's own command cannot be read back
     this.retired = pulumi.all(chain.map(({ record }) => record)).apply(mergeRetired);
     this.registerOutputs();
   }
@@ -105,9 +110,9 @@ function mergeRetired(records: readonly (Retired | undefined)[]): Retired {
   const retired: Retired = {};
   for (const record of records)
     for (const [host, { at, steps }] of Object.entries(record ?? {})) {
-      const one = (retired[host] ??= { at, steps: [] });
-      one.at = at > one.at ? at : one.at;
-      one.steps.push(...steps);
+      const retirement = (retired[host] ??= { at, steps: [] });
+      retirement.at = at > retirement.at ? at : retirement.at;
+      retirement.steps.push(...steps);
     }
   return retired;
 }

@@ -52,6 +52,6 @@ export function readerOf(
   given: ControlPlaneSettings,
   stack: (key: string) => string | undefined,
 ): (key: string) => string | undefined {
-  const own = new Map(Object.entries(given).filter(([, value]) => value !== undefined));
-  return (key) => (own.has(key) ? JSON.stringify(own.get(key)) : stack(key));
+  const values = new Map(Object.entries(given).filter(([, value]) => value !== undefined));
+  return (key) => (values.has(key) ? JSON.stringify(values.get(key)) : stack(key));
 }

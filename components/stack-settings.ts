@@ -5,7 +5,7 @@ import { type Settings, misspeltKeys, settingKeys, settingsFrom, unknownKeys } f
 import { Refusal } from "../providers/text/refusal.ts";
 import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";
 
-/** Ends the program with a sentence. Without a stack: the engine's runtime inspects it, which takes it many seconds and gigabytes. */
+/** Ends the program with a sentence and no stack trace: Pulumi would spend seconds and gigabytes inspecting one. */
 const refusal = (message: string): Error => Object.assign(new pulumi.RunError(message), { stack: "" });
 
 /**

@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { condaTool } from "../tools/conda.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
 import {
-  setupAnnouncement,
-  leastCost,
   type SetupPart,
-  setupParts,
+  leastCost,
   readyMadePart,
+  setupAnnouncement,
+  setupParts,
   withCommandToGoOn,
 } from "../tools/first-run.ts";
-import { cacheFolder, Failed, requireMachine, runCommand, runTogether } from "../tools/needs.ts";
+import { Failed, cacheFolder, requireMachine, runCommand, runTogether } from "../tools/needs.ts";
 import { showProgress, withProgress } from "../tools/say.ts";
 import { buildOutputs, everyHost, hostImage, hostPairs } from "./cluster.ts";
 import { kubernetes, makeKubernetes } from "./kubernetes.ts";
@@ -33,7 +33,7 @@ const systemTasks: readonly BuildTask[] = [
     text: "building the hosts' file system",
     isThere: () => existsSync(buildOutputs.rootfs),
     make: async (as) => {
-      // what an interrupted debootstrap left mounted cannot be removed
+      // a folder cannot be removed while an interrupted debootstrap's mounts are in it
       const unmount = 'grep -o " $1/[^ ]*" /proc/mounts | sort -r | xargs -r umount --lazy';
       await runCommand("bash", ["-c", unmount, "unmount", `${buildOutputs.rootfs}.part`]);
       await runCommand("nice", [join(buildScripts, "rootfs.sh"), buildOutputs.rootfs], {
@@ -73,7 +73,7 @@ const systemTasks: readonly BuildTask[] = [
 
 /**
  * Makes whatever this machine has not got yet, before anything is started. The packages and the file system wait for the
- * network and the disk, compilers for the processors: they go beside each other. Throws `Missing` with one sentence when
+ * network and the disk, compilers for the processors: they go beside each other. Throws `MissingRequirement` with one sentence when
  * it cannot be done here.
  * @param etcd which the hosts are to run
  * @param then what needs no more than the hosts' own parts: done while the Pulumi CLI may still be compiled

@@ -1,4 +1,4 @@
-/** The calls of etcd's gRPC that etcdctl has not, or not fast enough for a writer, over Node's own HTTP/2: put, range, and raising an alarm. */
+/** etcd's gRPC over Node's HTTP/2, where etcdctl is too slow or has no command: put, range, and raising an alarm. */
 import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { join } from "node:path";
@@ -8,11 +8,11 @@ const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name)
 
 /** A connection to the member at an address, as master-0's API has one. */
 export function connectToEtcd(address: string): ClientHttp2Session {
-  const own = "master-0/master.etcd-client";
+  const subject = "master-0/master.etcd-client";
   const session = connect(`https://${address}:2379`, {
     ca: file("etcd-ca/ca.crt"),
-    cert: file(`${own}.crt`),
-    key: file(`${own}.key`),
+    cert: file(`${subject}.crt`),
+    key: file(`${subject}.key`),
   });
   // every call tells its own failure
   session.on("error", () => undefined);
@@ -64,12 +64,12 @@ function callEtcd(session: ClientHttp2Session, method: string, message: readonly
     });
     const parts: Buffer[] = [];
     let status = "no status";
-    const told = (headers: Readonly<Record<string, string | string[] | number | undefined>>) => {
+    const readStatus = (headers: Readonly<Record<string, string | string[] | number | undefined>>) => {
       const code = headers["grpc-status"];
       if (code !== undefined) status = [code, headers["grpc-message"] ?? ""].flat().join(" ").trim();
     };
     stream.setTimeout(5000, () => stream.destroy(new Error("no answer within 5 s")));
-    stream.on("response", told).on("trailers", told);
+    stream.on("response", readStatus).on("trailers", readStatus);
     stream.on("data", (part: Buffer) => parts.push(part));
     stream.on("error", reject);
     stream.on("close", () => {

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/needs.ts";
 import { withProgress } from "../tools/say.ts";
-import { type LabHosts, buildOutputs, isMasterName, etcdHostsIn, qualifiedName } from "./cluster.ts";
+import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { askKubectl, waitHealthy } from "./health.ts";
 import { containerName, podman, removeHosts, saveEtcd, startHosts, writeTrees } from "./hosts.ts";
-import { type Shape, labApiPort } from "./shapes.ts";
 import { type Programs, programsKey } from "./programs.ts";
+import { type Shape, labApiPort } from "./shapes.ts";
 
 /** Pods that a drain must move, and some of a DaemonSet. Without an empty selector of its own, 3.11 keeps a namespace's pods off the masters. */
 const lifeManifest = `
@@ -44,7 +44,7 @@ spec:
       containers: [{ name: agent, image: "localhost/lab/pod:v1", imagePullPolicy: Never }]
 `;
 
-/** What has finished on a master and is still there: a report with its local data, under a budget that such a pod can never meet, and a deployer. */
+/** Finished pods on a master: a deployer, and a report with local data under a budget that it can never meet. */
 const finishedPodsManifest = (node: string, n: number): string => `
 ---
 apiVersion: batch/v1
@@ -91,7 +91,9 @@ export interface LabKind {
 /** Where the first state of such a cluster is kept. */
 export function firstStateFolder(hosts: LabHosts, { grace, programs, shape }: LabKind): string {
   const masters = Object.keys(hosts).filter(isMasterName).length;
-  return buildOutputs.golden(`${masters}-${grace}-${programsKey(programs)}${shape.map((one) => `-${one}`).join("")}`);
+  return buildOutputs.golden(
+    `${masters}-${grace}-${programsKey(programs)}${shape.map((entry) => `-${entry}`).join("")}`,
+  );
 }
 
 /** Returns the folder with the hosts' trees and the masters' etcd data, making it when this machine has none. */

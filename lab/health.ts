@@ -2,11 +2,11 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { Failed } from "../tools/needs.ts";
-import { type LabHosts, buildOutputs, isMasterName, etcdHostsIn, qualifiedName } from "./cluster.ts";
+import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { kubernetesFolder } from "./kubernetes.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
 
-/** What was seen of one look: APIs and Endpoints count against `masters`, etcds against `members`. */
+/** The result of one look: APIs and Endpoints are compared with `masters`, etcds with `members`. */
 export interface LabHealth {
   masters: number;
   members: number;

@@ -2,22 +2,22 @@
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../tools/needs.ts";
-import type { Shape } from "./shapes.ts";
-import { type Programs, broughtPrograms, programVolumes } from "./programs.ts";
 import {
   type LabHosts,
   buildOutputs,
+  etcdHostsIn,
   everyHost,
   hostImage,
-  isMasterName,
-  sshNetwork,
-  etcdHostsIn,
-  labNetwork,
   hostPairs,
+  isMasterName,
+  labNetwork,
   qualifiedName,
   sshAddress,
+  sshNetwork,
   stateFolder,
 } from "./cluster.ts";
+import { type Programs, broughtPrograms, programVolumes } from "./programs.ts";
+import type { Shape } from "./shapes.ts";
 
 const hostScriptsFolder = import.meta.dirname;
 export const podman = (...args: string[]): Promise<string> => runCommand("podman", ["--runtime", "runc", ...args]);
@@ -44,7 +44,7 @@ export const writeTrees = (
 export async function removeHosts(): Promise<void> {
   const names = Object.keys(everyHost).map(containerName);
   await podman("rm", "--force", "--time", "0", "--volumes", "--ignore", ...names);
-  // with the network go the addresses, and the bridge with its links, that a killed start has taken for hosts that never came to be
+  // removing the network frees the addresses and links that a killed start took for hosts it never made
   const script = `while [ $# -gt 0 ]; do
       ! podman network exists "$1" || podman network rm --force "$1" || exit 1
       for bridge in $(ip -o -4 address show to "$2" | awk '$2 ~ /^podman[0-9]+$/ { print $2 }'); do

@@ -6,7 +6,7 @@ import { downloadRelease } from "../tools/download.ts";
 import { setupParts } from "../tools/first-run.ts";
 import { firstThatWorks } from "../tools/first-way.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { cacheFolder, Failed } from "../tools/needs.ts";
+import { Failed, cacheFolder } from "../tools/needs.ts";
 import { withProgress } from "../tools/say.ts";
 
 const kubernetesPrograms = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"];
@@ -98,7 +98,7 @@ const condaPackages: readonly CondaPackage[] = [
     sha256: "6614135bec4d21c1c8749774345b15cda1c3ec8bb0e54eed15880d674e21d067",
     programs: ["kubectl"],
   },
-].map((one) => ({ ...one, version: "1.24.3", build: "h889fc20_0" }));
+].map((pinned) => ({ ...pinned, version: "1.24.3", build: "h889fc20_0" }));
 
 /** Upstream with its staging modules, by the go.mod and go.sum in `modules/`: the versions that were proved to build. */
 function fromSource(): Promise<string> {

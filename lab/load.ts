@@ -116,7 +116,7 @@ const addressAndPort = (balancer: string): { host: string; port: number } => {
 
 /** How one request is sent. */
 interface SendOptions {
-  /** Of a kept connection, which may be busy still: then the request waits its turn. Else it has a connection of its own. */
+  /** The agent of a kept connection, on which the request waits its turn; without one it gets a new connection. */
   readonly agent?: Agent;
   /** From etcd. */
   readonly reads?: boolean;
@@ -148,10 +148,10 @@ class LoadClients {
     this.seen.requests += 1;
     if (way.reads === true) this.seen.reads.requests += 1;
     const kind = way.reads === true ? " (read)" : way.agent === undefined ? "" : " (kept)";
-    const one = this.#once(balancer, source, way)
+    const request = this.#once(balancer, source, way)
       .catch((error: unknown) => this.#fail(`${source} → ${balancer}${kind}`, error))
-      .finally(() => this.#pending.delete(one));
-    this.#pending.add(one);
+      .finally(() => this.#pending.delete(request));
+    this.#pending.add(request);
   }
 
   /** As every HTTP client does, a request that finds its kept connection closed is sent again on a new one: once. */
@@ -214,10 +214,10 @@ class LoadClients {
       else this.seen.ended.watches += 1;
       setTimeout(() => this.watch(host, localAddress), 100);
     };
-    let told = false;
+    let reported = false;
     const once = (error?: Error) => {
-      if (told) return;
-      told = true;
+      if (reported) return;
+      reported = true;
       over(error);
     };
     const asked = request(

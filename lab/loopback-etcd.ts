@@ -57,12 +57,12 @@ export class LoopbackEtcd {
 
   /** @param state `existing` for one that joins with what `member add` made of it */
   start(name: MemberName, state: "new" | "existing"): void {
-    const own = this.client(name);
+    const endpoint = this.client(name);
     const pki = ["cert-file=peer.crt", "key-file=peer.key", "trusted-ca-file=ca.crt", "client-cert-auth"];
     const members = name === "m4" ? [...firstMembers, name] : firstMembers;
     const settings = [
       ...pki.flatMap((each) => [`--${each}`, `--peer-${each}`]),
-      ...["listen-client-urls", "advertise-client-urls"].map((each) => `--${each}=${own}`),
+      ...["listen-client-urls", "advertise-client-urls"].map((each) => `--${each}=${endpoint}`),
       ...["listen-peer-urls", "initial-advertise-peer-urls"].map((each) => `--${each}=${this.peer(name)}`),
       `--initial-cluster=${members.map((each) => `${each}=${this.peer(each)}`).join(",")}`,
       `--initial-cluster-state=${state}`,

@@ -5,10 +5,13 @@ import { basename, join, resolve } from "node:path";
 import { goBuild } from "../tools/go-build.ts";
 import { Failed, runTogether } from "../tools/needs.ts";
 import { buildOutputs, isMasterName } from "./cluster.ts";
-import { type OldEtcd, etcdFrom, hasOldEtcd, isOldEtcd, oldEtcd, makeSoonestEtcd32 } from "./etcd32.ts";
+import { type OldEtcd, etcdFrom, hasOldEtcd, isOldEtcd, makeSoonestEtcd32, oldEtcd } from "./etcd32.ts";
 import { kubernetes, kubernetesFolder } from "./kubernetes.ts";
 
-/** OpenShift 3.11's own; a ready one of its kind; a 3.3, as RHEL 7's package is; and Debian's, which can what 3.2 cannot: move the leadership, hash the data, learners. */
+/**
+ * OpenShift 3.11's etcd; a prebuilt 3.2; a 3.3, as in RHEL 7; and Debian's 3.4, for features that 3.2 lacks:
+ * move-leader, hashes of the data, learners.
+ */
 export const etcdVersions = ["3.2.32", "3.2.21", "3.3.25", "3.4"] as const;
 export type EtcdVersion = (typeof etcdVersions)[number];
 
@@ -56,7 +59,7 @@ export function programsIn(folder: string): Program[] {
   return found;
 }
 
-/** What is brought, if anything is. @throws as `programsIn` does */
+/** The programs given by `--programs`, if any. @throws as `programsIn` does */
 export const broughtPrograms = ({ folder }: Programs): Program[] => (folder === undefined ? [] : programsIn(folder));
 
 /** Whether `buildPrograms` has nothing to do. */
@@ -71,7 +74,7 @@ export const hasPrograms = (etcd: EtcdVersion | "3.2"): boolean =>
  * @throws as `goBuild` and `installFromConda` do
  */
 export async function buildPrograms(etcd: EtcdVersion | "3.2"): Promise<EtcdVersion> {
-  const own = () =>
+  const buildWrapper = () =>
     goBuild({
       modules: join(import.meta.dirname, "openshift"),
       into: join("lab", basename(buildOutputs.openshift)),
@@ -79,7 +82,7 @@ export async function buildPrograms(etcd: EtcdVersion | "3.2"): Promise<EtcdVers
       diskGiB: 1,
     });
   let version: EtcdVersion = "3.2.32";
-  await runTogether(own, async () => {
+  await runTogether(buildWrapper, async () => {
     version = etcd === "3.2" ? await makeSoonestEtcd32() : etcd;
     if (isOldEtcd(version)) await oldEtcd(version);
   });
@@ -92,7 +95,7 @@ const mayRunEtcd = (host: string): boolean => isMasterName(host) || host.startsW
 export async function programVolumes(host: string, programs: Programs): Promise<string[]> {
   const { etcd, folder } = programs;
   const given = broughtPrograms(programs);
-  const own = [
+  const files = [
     ...(isMasterName(host)
       ? [
           [kubernetesFolder(), "/opt/lab/bin"],
@@ -109,7 +112,7 @@ export async function programVolumes(host: string, programs: Programs): Promise<
     return path !== undefined && runs ? [[join(resolve(folder ?? ""), name), path]] : [];
   });
   const all = folder === undefined ? [] : [[resolve(folder), "/opt/lab/programs"]];
-  return [...own, ...all, ...others].flatMap(([from = "", to = ""]) => ["-v", `${from}:${to}:ro`]);
+  return [...files, ...all, ...others].flatMap(([from = "", to = ""]) => ["-v", `${from}:${to}:ro`]);
 }
 
 async function etcdVolumes(version: OldEtcd, given: readonly Program[]): Promise<string[][]> {
@@ -152,7 +155,7 @@ export function versionsScript(host: string, etcd: EtcdVersion): string {
         ? [member]
         : [];
   const isGiven = (name: string) =>
-    [name, ...(name === "kubelet" ? ["hyperkube"] : [])].map((one) => `[ -e /opt/lab/programs/${one} ]`).join(" || ");
+    [name, ...(name === "kubelet" ? ["hyperkube"] : [])].map((name) => `[ -e /opt/lab/programs/${name} ]`).join(" || ");
   return asked
     .map(
       ([name = "", origin = "", command = ""]) =>

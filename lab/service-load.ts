@@ -72,8 +72,8 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
     const address = addresses[Math.floor(Math.random() * addresses.length)];
     if (address === undefined || pending.size > 50) return;
     seen.requests += 1;
-    const one = ask(address).finally(() => pending.delete(one));
-    pending.add(one);
+    const request = ask(address).finally(() => pending.delete(request));
+    pending.add(request);
   }, every);
   return {
     stop: async () => {

@@ -17,10 +17,10 @@ export const shapesIn = (text: string): Shape[] =>
   text
     .split(",")
     .filter(Boolean)
-    .map((one) => {
-      const found = labShapes.find((shape) => shape === one);
+    .map((part) => {
+      const found = labShapes.find((shape) => shape === part);
       if (found === undefined)
-        throw new Failed(`--shape takes ${labShapes.join(", ")}, or several with commas, not ${one}.`);
+        throw new Failed(`--shape takes ${labShapes.join(", ")}, or several with commas, not ${part}.`);
       return found;
     })
     .toSorted();

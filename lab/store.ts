@@ -49,7 +49,7 @@ export async function startStore(): Promise<Store> {
   };
 }
 
-/** It answers as a web server does. A connection alone says too little: whoever asks a port of his own may be connected to himself. */
+/** It answers HTTP. A connection alone proves nothing: a client can get connected to its own port. */
 async function answering(port: number, isThere: () => boolean): Promise<void> {
   while (isThere()) {
     const answer = await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined);

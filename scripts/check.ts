@@ -7,7 +7,7 @@ import { Failed, MissingRequirement, runCommand } from "../tools/needs.ts";
 import { formatElapsed, main, showProgress } from "../tools/say.ts";
 import { hostScripts } from "./host-scripts.ts";
 
-/** What is meant as it is written, all in scripts that are composed. */
+/** Warnings of shellcheck that do not apply to composed scripts. */
 const acceptedWarnings = {
   SC1007: "`a= b=` empties variables in one line",
   SC2034: "a variable is for a part of the script that another case has",
@@ -20,7 +20,7 @@ const acceptedWarnings = {
   SC3045: "`ulimit -c` and `-d`: bash and dash have them",
 };
 
-/** @throws Failed with what is wrong, as `function:line:column: message`; Missing without shellcheck */
+/** @throws Failed with what is wrong, as `function:line:column: message`; MissingRequirement without shellcheck */
 export async function checkScripts(): Promise<void> {
   if (!existsSync("/usr/bin/shellcheck"))
     throw new MissingRequirement("shellcheck is not installed: run `apt-get install shellcheck`, then this again.");
@@ -74,8 +74,8 @@ async function checkPasses(name: string, work: Promise<unknown>): Promise<boolea
     return true;
   } catch (error) {
     if (!(error instanceof Failed || error instanceof MissingRequirement)) throw error;
-    const said = error instanceof Failed ? error.output : error.message;
-    showProgress(`${name}: not clean (${formatElapsed(Date.now() - started)})\n${said}`);
+    const output = error instanceof Failed ? error.output : error.message;
+    showProgress(`${name}: not clean (${formatElapsed(Date.now() - started)})\n${output}`);
     return false;
   }
 }

@@ -1,4 +1,4 @@
-/** `npm run demo`: the main job on the lab, told on a screen or two: adopt four masters, retire one. All else that is said goes into a file. */
+/** `npm run demo`: adopts the lab's four masters and retires one, on a screen or two; the details go into a file. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { type LabHosts, qualifiedName, workFolder } from "../lab/cluster.ts";

@@ -1,4 +1,4 @@
-/** Every script that the program composes for hosts, with sample values: for shellcheck, and for the shells that they must run under. */
+/** Every script that the program composes for hosts, with sample values, for shellcheck, dash and bash. */
 import { masterContent, prepareScript, streamScript } from "../providers/archive/archive-script.ts";
 import { backupPlace, namePattern } from "../providers/archive/names.ts";
 import { discardScript, sealScript, verifyScript } from "../providers/archive/shell.ts";

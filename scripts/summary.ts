@@ -48,7 +48,9 @@ export const patchBetween = (name: string, before: string, after: string): strin
 function listBackups(archive: string): string[] {
   const there = statSync(archive, { throwIfNoEntry: false }) && readdirSync(archive, { withFileTypes: true });
   return (there ?? [])
-    .sort((one, other) => Number(other.isDirectory()) - Number(one.isDirectory()) || (one.name < other.name ? -1 : 1))
+    .sort(
+      (entry, other) => Number(other.isDirectory()) - Number(entry.isDirectory()) || (entry.name < other.name ? -1 : 1),
+    )
     .map((entry) => {
       const path = join(archive, entry.name);
       return `${entry.name}: ${entry.isDirectory() ? `${readdirSync(path).length} files` : inKiB(path)}`;

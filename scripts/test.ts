@@ -1,14 +1,14 @@
-/** `npm test`: sets everything up, then types, lint, format, and every test; the lab is shared by those that need it. `--all` adds the longer stories and the grids. */
+/** `npm test`: sets everything up, then runs the checks and tests. `--all` adds the longer stories and the grids. */
 import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { buildLab } from "../lab/build.ts";
-import { removeLab, prepareLab } from "../lab/lab.ts";
-import { runChecks } from "./check.ts";
+import { prepareLab, removeLab } from "../lab/lab.ts";
 import { cacheFolder, compiledModules } from "../tools/needs.ts";
-import { main, showProgress, formatElapsed } from "../tools/say.ts";
+import { formatElapsed, main, showProgress } from "../tools/say.ts";
+import { runChecks } from "./check.ts";
 
 const root = join(import.meta.dirname, "..");
 /** The main job; every other story on the lab takes minutes of its own, and waits for `--all`. */

@@ -22,9 +22,9 @@ function anchorsOnPage(page: string): Set<string> {
       .toLowerCase()
       .replace(/[^\p{L}\p{N}\s_-]/gu, "")
       .replaceAll(" ", "-");
-    let own = anchor;
-    for (let n = 1; anchors.has(own); n += 1) own = `${anchor}-${n}`;
-    anchors.add(own);
+    let unique = anchor;
+    for (let n = 1; anchors.has(unique); n += 1) unique = `${anchor}-${n}`;
+    anchors.add(unique);
   }
   return anchors;
 }
@@ -125,7 +125,7 @@ const settings = z.toJSONSchema(settingsSchema, { io: "input" }) as JsonSchema;
 
 /** `ssh.user`, `masters.<name>.address`: the paths of all values. */
 function keysOf({ properties, additionalProperties, anyOf }: JsonSchema, path: readonly string[] = []): string[] {
-  if (anyOf !== undefined) return anyOf.flatMap((one) => keysOf(one, path));
+  if (anyOf !== undefined) return anyOf.flatMap((schema) => keysOf(schema, path));
   if (properties !== undefined)
     return Object.entries(properties).flatMap(([key, value]) => keysOf(value, [...path, key]));
   if (typeof additionalProperties === "object") return keysOf(additionalProperties, [...path, "<name>"]);
@@ -137,9 +137,9 @@ const ofAnyHost = (key: string): string =>
   key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in logInFields ? `<host>.${name}` : whole));
 
 test("the configuration page has every key, and no other", () => {
-  const told = firstCells(sectionOf(read("docs/configure.md"), "Every key")).flatMap(codeIn);
+  const messages = firstCells(sectionOf(read("docs/configure.md"), "Every key")).flatMap(codeIn);
   assert.deepEqual(
-    told.map((key) => key.replace("<variable>", "<name>")).toSorted(),
+    messages.map((key) => key.replace("<variable>", "<name>")).toSorted(),
     [...new Set(keysOf(settings).map(ofAnyHost))].toSorted(),
   );
 });
@@ -148,13 +148,13 @@ test("the page of the risks has every name that is accepted, and no other", () =
   const pattern = settings.properties?.["acknowledge"]?.items?.pattern ?? assert.fail("acknowledge has no pattern");
   const accepted = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)+/g) ?? [];
   assert.ok(accepted.length > 5, pattern);
-  const told = firstCells(read("docs/risks.md")).flatMap(codeIn);
-  assert.deepEqual(told.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());
+  const messages = firstCells(read("docs/risks.md")).flatMap(codeIn);
+  assert.deepEqual(messages.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());
 });
 
 test("refusals are found by the words that the program says", () => {
   // a sentence may go on in the next piece of text
-  const said = globSync("providers/**/*.ts", { cwd: documentsRoot })
+  const output = globSync("providers/**/*.ts", { cwd: documentsRoot })
     .map((path) => read(path).replaceAll("\\`", "`"))
     .join("\n")
     .replace(/["`] \+\s*["`]/g, "");
@@ -166,7 +166,7 @@ test("refusals are found by the words that the program says", () => {
     .filter((part) => part !== "");
   assert.ok(words.length > 50, "words are not found");
   assert.deepEqual(
-    words.filter((part) => !said.includes(part)),
+    words.filter((part) => !output.includes(part)),
     [],
   );
 });

@@ -212,7 +212,7 @@ describe("4→3: each planner's steps", () => {
     const later = { ...change, settings: { ...change.settings, restart: "later" as const } };
     const steps = planMasterConfig(world, later);
     assert.deepEqual(new Set(steps.map((step) => step.do)), new Set(["edit"]));
-    const done = steps.reduce((so, step) => worldAfter(so, step), world);
+    const done = steps.reduce((state, step) => worldAfter(state, step), world);
     assert.deepEqual(planMasterConfig(done, later), []);
     const next = { ...later, leaves: {}, retired: addressesOf(later.leaves) };
     assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));
@@ -329,12 +329,12 @@ describe("a host that leaves does so in its roles", () => {
   const { address } = change.leaves[master(3)] ?? assert.fail();
   const stepsIn = (plan: Planner, roles: readonly Role[]): string[] =>
     briefSteps(plan(world, { ...change, leaves: { [master(3)]: { address, roles } } }));
-  const own: readonly [Role, ...string[]][] = [
+  const byRole: readonly [Role, ...string[]][] = [
     ["master", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "StaticPods", "ServiceEndpoints"],
     ["etcd", "EtcdMembership"],
     ["node", "NodeDrain", "NodeRemoval"],
   ];
-  for (const [role, ...planners] of own)
+  for (const [role, ...planners] of byRole)
     it(`${role}: work for ${planners.join(", ")}; others only take its name out of files`, () =>
       assert.deepEqual(
         chainPlanners
@@ -422,7 +422,7 @@ describe("what is already so is no step", () => {
       "-    server      master4 192.168.55.22:8443 check",
     ]);
     assert.deepEqual(
-      planMembership(world, change).flatMap((one) => (one.do === "remove-member" ? [one.member] : [])),
+      planMembership(world, change).flatMap((step) => (step.do === "remove-member" ? [step.member] : [])),
       [memberIdOf(1), memberIdOf(4)],
     );
     assert.deepEqual(
@@ -441,7 +441,7 @@ describe("what is already so is no step", () => {
       counts.filter(Boolean),
       Array.from({ length: 3 }, () => "masterCount: 3"),
     );
-    assert.equal(planMasterConfig(world, change).filter((one) => one.do === "restart-master").length, 3);
+    assert.equal(planMasterConfig(world, change).filter((step) => step.do === "restart-master").length, 3);
   });
 
   const { world, change } = run(4, [3]);
@@ -511,7 +511,7 @@ describe("what is already so is no step", () => {
     assert.deepEqual(planInventory({ ...world, inventory: inventoryOfFile("/h", inventoryText(3)) }, change), []));
   it("a Node that was cordoned is drained, one whose pods are gone too only as long as it is not cordoned", () => {
     const cordoned = withCluster(world, ({ nodes }) => ({
-      nodes: nodes.map((one) => ({ ...one, unschedulable: one.name === master(3) })),
+      nodes: nodes.map((node) => ({ ...node, unschedulable: node.name === master(3) })),
     }));
     assert.deepEqual(briefSteps(planDrain(cordoned, change)), [`drain ${master(0)}`]);
     const empty = withCluster(world, ({ pods }) => ({ pods: { [master(3)]: (pods[master(3)] ?? []).slice(0, 3) } }));
@@ -593,10 +593,10 @@ describe("half done", () => {
     ));
 
   const edited = [0, 1, 2].reduce(
-    (so, n) =>
+    (state, n) =>
       withMaster(
         withFile(
-          withFile(so, master(n), "masterConfig", () => masterConfigText(n, 3)),
+          withFile(state, master(n), "masterConfig", () => masterConfigText(n, 3)),
           master(n),
           "masterEnv",
           () => masterEnvText(3),
@@ -606,7 +606,8 @@ describe("half done", () => {
       ),
     world,
   );
-  const restarts = (so: World) => planMasterConfig(so, change).map((step) => step.do === "restart-master" && step.host);
+  const restarts = (state: World) =>
+    planMasterConfig(state, change).map((step) => step.do === "restart-master" && step.host);
   it("master-config is edited and the API is older: restart", () =>
     assert.deepEqual(restarts(withMaster(edited, master(1), { configChanged: startedAt + 1 })), [master(1)]));
   it("started within the second of the edit counts as older", () =>
@@ -651,8 +652,8 @@ describe("half done", () => {
     assert.deepEqual(briefSteps(planMasterConfig(env, change)), [`edit ${master(0)}`, `restart-master ${master(0)}`]);
   });
 
-  const putBack = (so: World) =>
-    planMasterConfig(so, change).map((step) => step.do === "put-back" && [step.host, step.balancer, step.node.name]);
+  const putBack = (state: World) =>
+    planMasterConfig(state, change).map((step) => step.do === "put-back" && [step.host, step.balancer, step.node.name]);
   it("a server that was left disabled in the file: put back", () =>
     assert.deepEqual(
       putBack(
@@ -722,7 +723,7 @@ describe("half done", () => {
   });
   it("a node without flannel has nothing to do, one that cannot be reached neither", () => {
     const none = withNode(world, node0, { flanneldFile: undefined, flanneld: undefined });
-    for (const so of [none, unreachable(world, node0)]) assert.equal(planFlannel(so, change).length, 6);
+    for (const state of [none, unreachable(world, node0)]) assert.equal(planFlannel(state, change).length, 6);
   });
 });
 
@@ -795,9 +796,9 @@ describe("the leader leaves", () => {
       message: `refusing to remove a member while survivor ${master(0)} (${memberIdOf(0)}) is not healthy: repair it first`,
     }));
   it("an alarm and an unacknowledged risk are refused in one sentence after the other", () => {
-    const { world: three, change: one } = removalPlanOf(3, [2]);
-    const so = withEtcd(three, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] });
-    assert.throws(() => planMembership(so, one), {
+    const { world: three, change } = removalPlanOf(3, [2]);
+    const state = withEtcd(three, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] });
+    assert.throws(() => planMembership(state, change), {
       name: "Refusal",
       message:
         /master-1\.example\.com \(91bc3c398fb3c146\) has an alarm \(NOSPACE\).*; `below-three-masters` .*; `even-members` /,
@@ -815,7 +816,9 @@ describe("several leave: the dead before the living, the leader last", () => {
   const sick = (world: World, n: number) => withEtcd(world, { healthy: false }, master(n));
   const unstarted = (world: World, n: number) =>
     withEtcd(world, ({ members }) => ({
-      members: members.map((one) => (one.id === memberIdOf(n) ? { ...one, name: "", started: false } : one)),
+      members: members.map((member) =>
+        member.id === memberIdOf(n) ? { ...member, name: "", started: false } : member,
+      ),
     }));
   const cases: [
     what: string,
@@ -833,10 +836,10 @@ describe("several leave: the dead before the living, the leader last", () => {
     ["two are dead", 6, [0, 3, 5], 0, (world) => sick(gone(world, 5), 3), [3, 5, 0]],
     ["the leader is gone: it leads no more in truth, and is dead", 5, [1, 2], 2, (world) => gone(world, 2), [2, 1]],
   ];
-  for (const [what, count, leaving, leader, so, order] of cases)
+  for (const [what, count, leaving, leader, arrange, order] of cases)
     it(what, () => {
       const { change } = removalPlanOf(count, leaving, acknowledge);
-      const world = so(ofEtcd("3.4.27", healthyWorld(count, Object.keys(change.leaves), leader)));
+      const world = arrange(ofEtcd("3.4.27", healthyWorld(count, Object.keys(change.leaves), leader)));
       const removals = planMembership(world, change).filter((step) => step.do === "remove-member");
       assert.deepEqual(
         removals.map(({ member }) => member),
@@ -873,8 +876,8 @@ describe("the leaving host is gone, and that is acknowledged", () => {
         briefSteps(here).filter((step) => step.endsWith(master(3))),
         [],
       );
-      const own = (step: Step) => step.host === master(3) || step.do === "drain";
-      assert.deepEqual(briefSteps(here), briefSteps(ever.filter((step) => !own(step))));
+      const isOnLeaving = (step: Step) => step.host === master(3) || step.do === "drain";
+      assert.deepEqual(briefSteps(here), briefSteps(ever.filter((step) => !isOnLeaving(step))));
     });
   it("its Node is cordoned and not drained: nobody would answer", () =>
     assert.deepEqual(briefSteps(planDrain(world, change)), [`cordon ${master(0)}`]));
@@ -896,15 +899,15 @@ describe("the snapshot", () => {
   it("never of the leaving member, though it is furthest", () =>
     assert.equal(planSnapshot(world, change).at(-1)?.host, master(2)));
   it("nor of one that is not healthy or has not told its revision", () => {
-    const so = withEtcd(withEtcd(world, { healthy: false }, master(2)), { status: undefined }, master(1));
-    assert.equal(planSnapshot(so, change).at(-1)?.host, master(0));
+    const state = withEtcd(withEtcd(world, { healthy: false }, master(2)), { status: undefined }, master(1));
+    assert.equal(planSnapshot(state, change).at(-1)?.host, master(0));
   });
   it("no healthy survivor: refused", () =>
     assert.throws(() => planSnapshot(withEtcd(world, { healthy: false }), change), {
       name: "Refusal",
       message: /no healthy surviving etcd member/,
     }));
-  const last = (so: World, over: Change = change) => planSnapshot(so, over).at(-1) ?? assert.fail();
+  const last = (state: World, over: Change = change) => planSnapshot(state, over).at(-1) ?? assert.fail();
   const manifest = (endpoint: string) => withFile(world, master(2), "manifest", () => etcdManifestText(endpoint));
   it("the endpoint is the manifest's own", () => {
     const step = last(manifest("https://master-2.example.com:4001"));
@@ -912,12 +915,12 @@ describe("the snapshot", () => {
     assert.doesNotMatch(step.title, /names no endpoint/);
   });
   it("or the declared address, which the title says", () => {
-    for (const so of [
+    for (const state of [
       manifest("https://127.0.0.1:2379"),
       withFile(world, master(2), "manifest", () => "kind: Pod\n"),
       withMaster(world, master(2), { files: {} }),
     ]) {
-      const step = last(so);
+      const step = last(state);
       assert.ok(step.do === "snapshot" && step.endpoint === "https://192.168.55.13:2379");
       assert.match(step.title, /etcd\.yaml names no endpoint, so the declared address is asked$/);
     }
@@ -947,10 +950,11 @@ describe("the snapshot", () => {
     assert.match(title(false), /; not restored on trial \(backup\.rehearsal is false\)$/);
   });
   it("the v2 store where it has keys or flannel is there", () => {
-    const v2 = (so: World) => planSnapshot(so, change).flatMap((step) => (step.do === "snapshot" ? [step.v2] : []));
+    const v2 = (state: World) =>
+      planSnapshot(state, change).flatMap((step) => (step.do === "snapshot" ? [step.v2] : []));
     const none = withEtcd(world, { v2: false });
     assert.deepEqual(v2(none), [true]);
-    const noFlannel = [0, 1, 2].reduce((so, n) => withMaster(so, master(n), { flanneld: undefined }), none);
+    const noFlannel = [0, 1, 2].reduce((state, n) => withMaster(state, master(n), { flanneld: undefined }), none);
     assert.deepEqual(v2(noFlannel), [false]);
     assert.deepEqual(v2(withEtcd(noFlannel, { v2: true })), [true]);
   });
@@ -992,8 +996,8 @@ describe("what cannot be edited is refused with host and path", () => {
       /^this machine: \/h: /,
     ],
   ];
-  for (const [what, plan, so, message] of cases)
-    it(what, () => assert.throws(() => plan(so, change), { name: "Refusal", message }));
+  for (const [what, plan, state, message] of cases)
+    it(what, () => assert.throws(() => plan(state, change), { name: "Refusal", message }));
 });
 
 describe("what could not be asked is not done", () => {
@@ -1007,7 +1011,7 @@ describe("what could not be asked is not done", () => {
   const noCluster = "the cluster could not be asked: connection refused";
   const noNodes = "the cluster could not be asked: nodes: connection refused";
   const noMember = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
-  const nobody = (so: World): World => ({ ...so, hosts: {} });
+  const nobody = (state: World): World => ({ ...state, hosts: {} });
   const cases: [what: string, plan: Planner, world: World, message: string][] = [
     ["a survivor, for the snapshot", planSnapshot, lost0, off(0)],
     [
@@ -1067,10 +1071,10 @@ describe("what could not be asked is not done", () => {
       "the inventory could not be read: ENOENT",
     ],
   ];
-  for (const [what, plan, so, message] of cases)
+  for (const [what, plan, state, message] of cases)
     it(what, () =>
       assert.throws(
-        () => plan(so, change),
+        () => plan(state, change),
         (error) => {
           assert.ok(error instanceof Unanswered && error instanceof Refusal);
           assert.deepEqual([error.name, error.message], ["Refusal", message]);
@@ -1116,8 +1120,8 @@ describe("what could not be asked is not done", () => {
 describe("the snapshot and the stats socket", () => {
   const { world, change } = removalPlanOf(4, [3]);
   it("the endpoint is the declared address, whatever etcd calls itself", () => {
-    const endpoint = (so: World, wanted: Change) =>
-      planSnapshot(so, wanted).flatMap((step) => (step.do === "snapshot" ? [step.endpoint] : []));
+    const endpoint = (state: World, wanted: Change) =>
+      planSnapshot(state, wanted).flatMap((step) => (step.do === "snapshot" ? [step.endpoint] : []));
     const renamed = withEtcd(world, ({ status }) => ({
       status: status && { ...status, endpoint: "https://127.0.0.1:2379" },
     }));
@@ -1128,17 +1132,17 @@ describe("the snapshot and the stats socket", () => {
     assert.deepEqual(endpoint(withMaster(world, master(2), { files: {} }), six), ["https://[fd00::13]:2379"]);
   });
   it("by revision as a number, not as text", () => {
-    const so = withEtcd(
+    const state = withEtcd(
       withEtcd(world, ({ status }) => ({ status: status && { ...status, revision: "999" } })),
       ({ status }) => ({ status: status && { ...status, revision: "1000" } }),
       master(1),
     );
-    assert.equal(planSnapshot(so, change).at(-1)?.host, master(1));
+    assert.equal(planSnapshot(state, change).at(-1)?.host, master(1));
   });
   it("a socket that is not admin-level, or does not answer: nothing is set at run time", () => {
     for (const patch of [{ admin: false }, { stats: undefined }]) {
-      const so = withBalancer(world, lb1, patch);
-      const step = only(planBalancer(lb1)(so, change));
+      const state = withBalancer(world, lb1, patch);
+      const step = only(planBalancer(lb1)(state, change));
       assert.ok(step.do === "balance");
       assert.deepEqual(step.drain, []);
       assert.deepEqual(step.commands, [
@@ -1146,26 +1150,26 @@ describe("the snapshot and the stats socket", () => {
         "systemctl reload haproxy",
         waiting,
       ]);
-      const restart = planMasterConfig(so, change).find((one) => one.do === "restart-master");
+      const restart = planMasterConfig(state, change).find((step) => step.do === "restart-master");
       assert.equal(restart?.commands?.[1], `${lb1}: \`disabled\` on its server lines, reload`);
     }
   });
   it("canSetState: admin-level, one process, and the socket answers; whatever the release", () => {
-    const facts = (so: World) => {
-      const found = so.balancers[lb1];
+    const facts = (state: World) => {
+      const found = state.balancers[lb1];
       return isReachable(found) ? canSetState(found) : assert.fail();
     };
     for (const version of ["1.4.27", "1.5-dev22-1a34d57", "1.5.18", "1.6.0", "1.8.4", "1.10.1", "2.6.12"])
       assert.equal(facts(withBalancer(world, lb1, { version })), true);
     assert.equal(facts(withBalancer(world, lb1, { stats: undefined })), false);
     assert.equal(facts(withBalancer(world, lb1, { admin: false })), false);
-    for (const [line, one] of [
+    for (const [line, entry] of [
       ["nbproc 1", true],
       ["nbproc 2", false],
       ["nbproc  10", false],
       ["# nbproc 2", true],
     ] as const)
-      assert.equal(facts(withMasterConfig(world, lb1, (text) => `global\n    ${line}\n${text}`)), one, line);
+      assert.equal(facts(withMasterConfig(world, lb1, (text) => `global\n    ${line}\n${text}`)), entry, line);
   });
 });
 

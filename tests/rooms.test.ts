@@ -1,4 +1,4 @@
-/** The tree is a house of rooms, its folders: nobody imports whoever imports him, and an exported name leads a search to one place. */
+/** The order of the tree: no circle of imports, one place for each exported name, and files where they are sought. */
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -109,7 +109,7 @@ const boundBy = (name: ts.BindingName): string[] =>
 function severalPlaces(declared: readonly Declared[]): string[] {
   const filesOf = new Map<string, Set<string>>();
   for (const { name, file } of declared) filesOf.set(name, (filesOf.get(name) ?? new Set()).add(file));
-  const exported = new Set(declared.filter((one) => one.exported).map(({ name }) => name));
+  const exported = new Set(declared.filter((entry) => entry.exported).map(({ name }) => name));
   return [...filesOf].flatMap(([name, where]) =>
     where.size > 1 && exported.has(name) ? [`${name}: ${[...where].join(", ")}`] : [],
   );

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { apiThroughBalancer } from "../providers/openshift/haproxy/switch.ts";
-import { misspeltKeys, checkSettings, settingKeys } from "../providers/settings.ts";
+import { checkSettings, misspeltKeys, settingKeys } from "../providers/settings.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { settingsWith, mastersOf } from "./change/world.ts";
+import { mastersOf, settingsWith } from "./change/world.ts";
 
 type RawSettings = Record<string, unknown>;
 const base = (): RawSettings => settingsWith(mastersOf(4));
@@ -441,7 +441,7 @@ describe("what is right", () => {
     });
   });
   it("a log-in of a host's own", () => {
-    const own = {
+    const logIn = {
       sshAddress: "10.99.0.1",
       user: "ops",
       port: 2222,
@@ -450,10 +450,10 @@ describe("what is right", () => {
       bastion: false,
     };
     const { masters, loadBalancers } = checkSettings({
-      ...oneMaster(name, { address: "10.0.0.1", ...own }),
+      ...oneMaster(name, { address: "10.0.0.1", ...logIn }),
       loadBalancers: { "lb-0.example.com": { address: "10.0.0.9", user: "haproxy-admin" } },
     });
-    assert.deepEqual(masters[name], { address: "10.0.0.1", ...own });
+    assert.deepEqual(masters[name], { address: "10.0.0.1", ...logIn });
     assert.equal((loadBalancers["lb-0.example.com"] as { user?: string }).user, "haproxy-admin");
   });
 

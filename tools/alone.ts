@@ -3,7 +3,7 @@ import { locked } from "./lock.mjs";
 import { cacheFolder, stopSignal } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
-/** Runs `work` while no other run on this machine is `doing` the same; the line of progress tells that one is waited for. */
+/** Runs `work` once no other run on this machine is `doing` the same, and shows that it waits. */
 export async function runAlone<T>(name: string, doing: string, work: () => Promise<T>): Promise<T> {
   let waited = (): void => undefined;
   const wait = () => {

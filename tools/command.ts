@@ -28,7 +28,7 @@ export interface ProcessOptions {
   toItsEnd?: boolean;
 }
 
-/** Ended, or not begun, because something beside it has failed: neither a failure of its own nor a reason to try another way. */
+/** Stopped because work beside it failed: neither a failure of its own nor a reason to try another way. */
 class Stopped extends Error {
   override readonly name = "Stopped";
 }
@@ -38,17 +38,17 @@ const stopSignals = new AsyncLocalStorage<AbortSignal>();
 /** Aborted when what runs here is of no use any more: something that it was started `together` with has failed. */
 export const stopSignal = (): AbortSignal | undefined => stopSignals.getStore();
 
-/** Runs all of them beside each other. The first that fails ends the others, and is what is thrown once they have ended. */
+/** Runs all at the same time. The first failure stops the others, and is thrown once they have ended. */
 export async function runTogether(...works: readonly (() => Promise<unknown>)[]): Promise<void> {
-  const own = new AbortController();
-  const signal = AbortSignal.any([own.signal, stopSignal()].filter((one) => one !== undefined));
+  const controller = new AbortController();
+  const signal = AbortSignal.any([controller.signal, stopSignal()].filter((signal) => signal !== undefined));
   const failures: unknown[] = [];
   const each = async (work: () => Promise<unknown>) => {
     try {
       await work();
     } catch (error) {
       failures.push(error);
-      own.abort(new Stopped("something beside it has failed"));
+      controller.abort(new Stopped("something beside it has failed"));
     }
   };
   await stopSignals.run(signal, () => Promise.all(works.map(each)));

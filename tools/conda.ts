@@ -1,8 +1,8 @@
-/** Ready programs of conda-forge, where this machine has a program that installs them: each package is pinned, and is what its hash says. */
+/** Installs prebuilt programs of conda-forge, if this machine has a conda; each package is pinned by its hash. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { runAlone } from "./alone.ts";
-import { cacheFolder, Failed, hasGo, runCommand } from "./needs.ts";
+import { Failed, cacheFolder, hasGo, runCommand } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
 export interface CondaPackage {
@@ -52,7 +52,7 @@ async function installPrograms(packages: readonly CondaPackage[], folder: string
       // with Go there is another way, and a network slower than a build is not worth a wait
       timeoutSeconds: hasGo() ? 300 : 1800,
     });
-    for (const one of packages) verifyPackage(one, prefix);
+    for (const pinned of packages) verifyPackage(pinned, prefix);
     const ready = join(unfinished, "programs");
     mkdirSync(ready);
     for (const name of packages.flatMap(({ programs }) => programs))
@@ -66,7 +66,7 @@ async function installPrograms(packages: readonly CondaPackage[], folder: string
   }
 }
 
-/** @throws Failed when another package than the pinned one was installed, or none: not every tool says so with its exit status */
+/** @throws Failed unless the pinned package was installed: not every tool's exit status shows that */
 function verifyPackage({ name, version, build, sha256 }: CondaPackage, prefix: string): void {
   const record = join(prefix, "conda-meta", `${name}-${version}-${build}.json`);
   if (!existsSync(record)) throw new Failed(`${name} ${version} was not installed from conda-forge`);

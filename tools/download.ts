@@ -4,7 +4,7 @@ import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "no
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { runAlone } from "./alone.ts";
-import { cacheFolder, Failed, hasGo, runCommand, stopSignal } from "./needs.ts";
+import { Failed, cacheFolder, hasGo, runCommand, stopSignal } from "./needs.ts";
 
 export interface ReleaseArchive {
   /** Of a `.tar.gz`. */
@@ -24,7 +24,7 @@ export interface NetworkLimits {
   bytes: number;
 }
 
-/** With Go there is another way, and neither a blocked network nor one slower than a build is worth a wait; without it a slow line is all there is. */
+/** With Go, a slow download is given up for a build; without Go it is waited for. */
 const usualLimits = (): NetworkLimits =>
   hasGo() ? { answer: 6, window: 10, bytes: 5 * 2 ** 20 } : { answer: 30, window: 60, bytes: 1 };
 
@@ -77,7 +77,7 @@ export async function requireAnswer(url: string, { answer } = usualLimits()): Pr
   }
 }
 
-/** What fetch throws says no more than "fetch failed" or "terminated"; the cause knows why. */
+/** fetch's own error only says "fetch failed" or "terminated"; its cause says why. */
 const withFetchCause = (error: unknown, url: string): unknown =>
   error instanceof TypeError && error.cause instanceof Error
     ? new Failed(`${url} cannot be downloaded: ${error.cause.message}`)
@@ -87,11 +87,11 @@ const withFetchCause = (error: unknown, url: string): unknown =>
 async function fetchInto(file: string, url: string, limits: NetworkLimits): Promise<string> {
   const givenUp = new AbortController();
   const giveUp = (why: string) => givenUp.abort(new Failed(`${new URL(url).host} ${why}`));
-  const signal = AbortSignal.any([givenUp.signal, stopSignal()].filter((one) => one !== undefined));
+  const signal = AbortSignal.any([givenUp.signal, stopSignal()].filter((signal) => signal !== undefined));
   const hash = createHash("sha512");
   let timer = setTimeout(() => giveUp(`did not answer within ${limits.answer} s`), limits.answer * 1000);
   try {
-    // what is hashed is the archive, not what a server's own compression would make of it
+    // the hash is that of the archive, so the server must not compress it again
     const answer = await fetch(url, { signal, headers: { "accept-encoding": "identity" } });
     clearTimeout(timer);
     if (!answer.ok || answer.body === null) throw new Failed(`${url} answered HTTP ${answer.status}`);

@@ -14,7 +14,7 @@ import { fileURLToPath } from "node:url";
 import { isCheckout } from "../providers/text/own-command.ts";
 import { requireAnswer } from "./download.ts";
 import { goBuild } from "./go-build.ts";
-import { cacheFolder, Failed, hasGo, MissingRequirement, runCommand, runTogether } from "./needs.ts";
+import { Failed, MissingRequirement, cacheFolder, hasGo, runCommand, runTogether } from "./needs.ts";
 
 // Where an engine comes from when PATH has none. All of these return a folder that holds `pulumi` and its Node language
 // host, or throw `Failed` or `MissingRequirement`.
@@ -38,8 +38,8 @@ export interface CachedEngine {
 export function cachedEngine(): CachedEngine | undefined {
   const release = join(officialFolder(), "bin");
   if (hasEnginePrograms(release)) return { bin: release, origin: "download" };
-  const own = join(cacheFolder(), builtEngineFolder);
-  return hasEnginePrograms(own) ? { bin: withDynamicProvider(own), origin: "build" } : undefined;
+  const built = join(cacheFolder(), builtEngineFolder);
+  return hasEnginePrograms(built) ? { bin: withDynamicProvider(built), origin: "build" } : undefined;
 }
 
 /** In a process of its own: `PulumiCommand.install` knows no time limit and would leave a shell and a curl behind. */

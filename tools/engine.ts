@@ -4,15 +4,15 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import {
+  DYNAMIC_PROVIDER,
+  ENGINE_VERSION,
   buildEngine,
   cachedEngine,
   downloadEngine,
-  DYNAMIC_PROVIDER,
   isExecutable,
   sdkFolder,
-  ENGINE_VERSION,
 } from "./engine-sources.ts";
-import { compiledModules, Failed, isVersionAtLeast, MissingRequirement } from "./needs.ts";
+import { Failed, MissingRequirement, compiledModules, isVersionAtLeast } from "./needs.ts";
 import { showProgress, withProgress } from "./say.ts";
 
 /** The oldest, and the first too new, that is accepted on PATH. */
@@ -50,7 +50,7 @@ let engineOfProcess: Promise<Engine> | undefined;
 /** Whether `engine` has nothing to download or build. */
 export const hasEngine = (): boolean => engineHere() !== undefined;
 
-/** The Pulumi engine and the environment it needs to run this program; minutes the first time on a machine without one. */
+/** The Pulumi engine and its environment; getting it takes minutes on a machine that has none. */
 export function engine(): Promise<Engine> {
   engineOfProcess ??= findEngine({ here: engineHere });
   return engineOfProcess;
@@ -62,7 +62,7 @@ export async function pulumiProgram(): Promise<{ program: string; env: NodeJS.Pr
   return { program: join(bin.split(delimiter)[0] ?? "", "pulumi"), env: { ...process.env, ...env } };
 }
 
-/** What pulumi prints. It has no input: nothing here must wait for a passphrase. @throws Error with what it says against it */
+/** pulumi's output. It gets no input, so it never waits for a passphrase. @throws Error with its complaint */
 export async function askPulumi(words: readonly string[], cwd = process.cwd()): Promise<string> {
   const { program, env } = await pulumiProgram();
   const asked = promisify(execFile)(program, words, { cwd, env, maxBuffer: 2 ** 30 });
@@ -74,7 +74,7 @@ export async function askPulumi(words: readonly string[], cwd = process.cwd()): 
   return stdout;
 }
 
-/** In this order: on PATH, kept from an earlier run, downloaded, built. Throws `MissingRequirement` when there is no way. */
+/** Tries PATH, an earlier run's engine, a download, a build. @throws MissingRequirement when all fail */
 export async function findEngine(sources: Partial<EngineSources> = {}): Promise<Engine> {
   const path = sources.path ?? ownPath();
   const all: EngineSources = {

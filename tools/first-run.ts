@@ -1,5 +1,5 @@
-/** What a machine lacks at first: told before it is made, with the time and disk it takes, and told again how to go on when it fails. */
-import { cacheFolder, Failed } from "./needs.ts";
+/** Announces what a first run has to build, with its time and disk space, and how to go on after a failure. */
+import { Failed, cacheFolder } from "./needs.ts";
 
 interface SetupCost {
   minutes: number;
@@ -31,7 +31,7 @@ const sum = (costs: readonly SetupCost[]): SetupCost => ({
 const costInWords = ({ minutes, GiB }: SetupCost): string =>
   `about ${Math.ceil(minutes)} min and ${Math.ceil(GiB)} GiB of disk`;
 
-/** What these take at least: with every download that there is. */
+/** The cost of these parts if every download works. */
 export const leastCost = (missing: readonly SetupPart[]): SetupCost =>
   sum(missing.map(({ download, build }) => download ?? build));
 

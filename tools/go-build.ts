@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { runAlone } from "./alone.ts";
-import { cacheFolder, OLDEST_GO, requireMachine, runCommand } from "./needs.ts";
+import { OLDEST_GO, cacheFolder, requireMachine, runCommand } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
 export interface GoProgram {
@@ -68,7 +68,7 @@ async function buildGoPrograms(order: GoBuild, folder: string, graph: string): P
   mkdirSync(made);
   const go = (as: string, args: readonly string[], mod = "mod") => {
     const env = { CGO_ENABLED: "0", GOTOOLCHAIN: "local", GOFLAGS: `-buildvcs=false -mod=${mod}`, GOWORK: "off" };
-    // what is started beside it, as the lab is, goes first: it waits more than it computes
+    // a lab that starts meanwhile has priority: it waits more than it computes
     return runCommand("nice", ["go", ...args], { as, cwd: source, env: { ...env, ...memorySettings() }, log });
   };
   try {
@@ -87,7 +87,11 @@ async function buildGoPrograms(order: GoBuild, folder: string, graph: string): P
     const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", `-s -w ${ldflags}`.trim(), "-o", out];
     const title = `compiling ${what}`;
     await compileInTurn(title, () =>
-      go(title, ["build", ...flags, ...programs.map((one) => one.package)], without.length > 0 ? "vendor" : "mod"),
+      go(
+        title,
+        ["build", ...flags, ...programs.map((program) => program.package)],
+        without.length > 0 ? "vendor" : "mod",
+      ),
     );
     mkdirSync(folder, { recursive: true });
     for (const program of programs) renameSync(file(program), join(folder, program.name));

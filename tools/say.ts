@@ -1,4 +1,5 @@
 /** Where progress is told: stderr, or what a test has in its place. */
+
 export interface Screen {
   write(text: string): unknown;
   isTTY?: boolean;
@@ -70,7 +71,7 @@ const isStopped = (error: unknown): boolean => error instanceof Error && ["Stopp
 
 /** `building a (12 s), installing b (3.0 s); next: c`. */
 function runningStepsInWords(running: readonly RunningStep[], now: number): string {
-  const next = new Set(running.map((one) => one.next?.()).filter((text) => text !== undefined));
+  const next = new Set(running.map((step) => step.next?.()).filter((text) => text !== undefined));
   const under = running.map(({ text, since }) => `${text} (${formatElapsed(now - since)})`).join(", ");
   return next.size === 0 ? under : `${under}; next: ${[...next].join(", ")}`;
 }
@@ -82,7 +83,7 @@ const progressOnStderr = progressOn(process.stderr);
 /** One line of progress on stderr, with the time since this process started: `[ 12 s] building pulumi`. */
 export const showProgress: (text: string) => void = progressOnStderr.say;
 
-/** Runs `work`, shows meanwhile that it does (and what comes next), and tells how long it took, whether it succeeded or not. */
+/** Runs `work`, shows it and what comes next meanwhile, and reports how long it took, even if it failed. */
 export const withProgress: <T>(
   text: string,
   work: () => Promise<T> | T,

@@ -130,7 +130,7 @@ const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
 [ -z "$odd" ] || die "the archive holds something that is no file and no folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
   ].join("\n");
 
-/** A key that nobody keeps, and a request for a name that says so. openssl's own configuration may be missing, or ask. */
+/** A throw-away key and request, with a configuration of their own: openssl's may be missing, or ask questions. */
 const makeRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
 HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
 name=openshift-masters-proof-$run

@@ -1,7 +1,7 @@
 /** In which order the steps of a plan are carried out, and which of them beside each other. */
 import type { Step } from "./step.ts";
 
-/** Chains that may run beside each other, the steps of a chain one after the other. The next stage waits for all of them. */
+/** Chains of steps that may run side by side; the next stage waits for all of them. */
 export interface ScheduleStage {
   readonly chains: readonly (readonly Step[])[];
   /** How many chains run at the same time, at most. */

@@ -16,7 +16,7 @@ export interface RemovalJudgement {
   readonly refusals: readonly Refusal[];
   /** They do not pass by themselves. */
   readonly lasting: boolean;
-  /** As the first healthy survivor lists them; empty when there is none. */
+  /** As the first healthy staying member lists them; empty when there is none. */
   readonly members: readonly ObservedMember[];
   /** The leaving host answers. */
   readonly reachable: boolean;

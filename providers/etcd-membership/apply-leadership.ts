@@ -27,7 +27,7 @@ export const moveLeader = (context: StepContext, step: Step<"move-leader">): Pro
 /**
  * Leadership off a member that leaves; one that does not lead is left alone.
  * @param host where its etcd runs
- * @param to preferred; another healthy survivor when it is ill by now
+ * @param to preferred; another healthy staying member when it is ill by now
  */
 export async function handOverLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await waitForAnswer(

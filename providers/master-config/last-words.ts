@@ -18,7 +18,7 @@ fi
 /** From the surest sign of why it ended to a mere complaint; klog begins its lines with F or E and the date. */
 const errorSigns = [/^F\d{4} |\bpanic: /, /\b(?:fatal|invalid|error|failed|cannot|could not)\b/i, /^E\d{4} /];
 
-/** The last line that tells of an error, with what belongs to it; without one, the last line. Empty: it said nothing. */
+/** The log's last error with its continuation line, or else its last line. */
 export function lastWordsIn(log: string): string {
   const all = lastLines(log, linesOfLog).filter((line) => line.trim() !== "");
   const errorAt = errorSigns.map((sign) => all.findLastIndex((line) => sign.test(line))).find((at) => at >= 0);

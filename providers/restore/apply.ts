@@ -53,7 +53,7 @@ const manifest = z.object({
 
 /**
  * Reads an archive twice: for its hash, and for what is in it.
- * @param o.sha256 of the plain archive, for one that has no manifest
+ * @param options.sha256 of the plain archive, for one that has no manifest
  * @throws Refusal with every objection; Error of the file system, gzip or tar when it cannot be read
  */
 export async function readBackup(
@@ -115,7 +115,7 @@ export async function lookAtFiles(
 export interface Restoration {
   readonly backup: VerifiedBackup;
   readonly opening: DecryptionOptions;
-  /** As `compare` gave them; what is the same is not touched. */
+  /** As `compareFiles` gave them; what is the same is not touched. */
   readonly differences: readonly FileDifference[];
   /** The host's backup folder, absolute. */
   readonly folder: string;

@@ -24,7 +24,7 @@ export interface Credential {
   readonly opensOthers?: true;
 }
 
-/** The client certificates of Kubernetes 1.11 cannot be revoked: an API believes whatever its CA signed, until it ends. */
+/** Kubernetes 1.11 cannot revoke client certificates: the API accepts whatever its CA signed, until it expires. */
 export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
   {
     what: "cluster administrator, may do everything",

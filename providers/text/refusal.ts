@@ -2,7 +2,7 @@ import type { RefusalCode } from "./refusal-codes.ts";
 
 /** What is known of a refusal besides its code and its text. */
 export interface RefusalFacts {
-  /** The host, member, pool, or file and line that tells it from others of its code; left out where there can be only one. */
+  /** The host, member, pool or line that tells it from other refusals of the same code. */
   readonly about?: string;
   /** Names that `openshift-masters:acknowledge` would need to let it pass. */
   readonly risks?: readonly string[];

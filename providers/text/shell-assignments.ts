@@ -84,7 +84,7 @@ export function itemsOf(value: string): string[] {
     .filter((item) => item !== "");
 }
 
-/** Takes the items that `leaves` says yes to, each with one comma, out of the value; quotes and the other items stay. */
+/** Removes the items that `leaves` picks, each with one comma; quotes and the other items stay. */
 export function dropItems(text: string, assignment: Assignment, leaves: (item: string) => boolean): DroppedItems {
   const items = assignment.value.split(",");
   const goes = items.map((item) => item.trim() !== "" && leaves(item.trim()));

@@ -38,11 +38,11 @@ export function mastersByPlace(
 
 export function comparisonTable(before: MastersByPlace, after: MastersByPlace): string {
   const places = Object.keys(before);
-  const hosts = [...new Set([before, after].flatMap((one) => Object.values(one).flat()))].sort();
+  const hosts = [...new Set([before, after].flatMap((state) => Object.values(state).flat()))].sort();
   const rows = hosts.map((host) => [
     host,
     ...places.map((place) => {
-      const [was, is] = [before, after].map((one) => (one[place]?.includes(host) === true ? "yes" : "no"));
+      const [was, is] = [before, after].map((state) => (state[place]?.includes(host) === true ? "yes" : "no"));
       return was === is ? (is ?? "") : `${was} → ${is}`;
     }),
   ]);

@@ -1,4 +1,4 @@
-/** The parts of a plan as they pass: the lines of its page, each with the time that it took in the place of the estimate. */
+/** Prints each line of the plan when it is done, with the time that it took instead of the estimate. */
 import { roundDuration } from "../../providers/pages/layout.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 

@@ -1,4 +1,4 @@
-/** What pulumi prints where nobody can be asked: a line each time that a row changes, and at its end what the program has to say. */
+/** Reads pulumi's non-interactive output: a line for each change of a row, then the program's own pages. */
 
 /** A resource at work. */
 export interface ResourceRow {
@@ -41,10 +41,10 @@ export function planPageIn(preview: string): string {
     .join("\n");
 }
 
-/** What the program says itself, as it stands below `Diagnostics:`; without the names of the resources that say it. */
+/** The program's own messages below `Diagnostics:`, without the names of their resources. */
 export function diagnosticsIn(output: string): string {
-  const [, said = ""] = /^Diagnostics:\n([^]*?)(?:\n(?:Outputs|Resources|Duration):|$(?![^]))/m.exec(output) ?? [];
-  return said
+  const [, printed = ""] = /^Diagnostics:\n([^]*?)(?:\n(?:Outputs|Resources|Duration):|$(?![^]))/m.exec(output) ?? [];
+  return printed
     .replace(/^ {2}\S+ \(.*\):\n/gm, "")
     .replace(/^ +error: (?:update|preview) failed\n+/gm, "")
     .trimEnd();

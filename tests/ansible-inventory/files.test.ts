@@ -18,20 +18,20 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { replaceInventoryFile, moveHostVars } from "../../providers/ansible-inventory/apply.ts";
+import { moveHostVars, replaceInventoryFile } from "../../providers/ansible-inventory/apply.ts";
 import { askAnsibleOn } from "../../providers/ansible-inventory/look-ansible-check.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
-import { renderSteps } from "../../providers/change/show.ts";
 import type { StepContext } from "../../providers/change/apply-context.ts";
+import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { fileFromBytes } from "../../providers/openshift/host/facts.ts";
 import { withRole } from "../../providers/openshift/host/roles.ts";
 import {
   type InventoryFacts,
-  inventoryFiles,
-  keptCopiesProbe,
   inventoryFacts,
+  inventoryFiles,
   inventoryProbe,
+  keptCopiesProbe,
   withKeptCopies,
 } from "../../providers/openshift/inventory/facts.ts";
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
@@ -74,12 +74,12 @@ async function readableInventory(path = folder, words = ""): Promise<InventoryFa
 const asPlaybooks = { ANSIBLE_INVENTORY_IGNORE: "secrets.py,.pyc,.cfg,.crt,.ini" };
 /** As Ansible says, sorted. */
 function hostsListedByAnsible(path: string, environment: Readonly<Record<string, string>> = {}): string[] {
-  const said = execFileSync("ansible", ["-i", path, "all", "--list-hosts"], {
+  const output = execFileSync("ansible", ["-i", path, "all", "--list-hosts"], {
     encoding: "utf8",
     env: { ...process.env, LC_ALL: "C.UTF-8", ...environment },
     stdio: ["ignore", "pipe", "ignore"],
   });
-  return [...said.matchAll(/^ {4}(\S+)$/gm)].map(([, name = ""]) => name).toSorted();
+  return [...output.matchAll(/^ {4}(\S+)$/gm)].map(([, name = ""]) => name).toSorted();
 }
 const namesOf = (paths: readonly string[]): string[] => paths.map((path) => path.slice(folder.length + 1));
 
@@ -321,7 +321,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
       change,
       withRole(change.stays, "master"),
     );
-    assert.equal(refusals.filter((one) => one.includes("hosts.bak")).length, 1);
+    assert.equal(refusals.filter((message) => message.includes("hosts.bak")).length, 1);
     assert.match(
       (await notes()).join("\n"),
       /and with that master-9\.example\.com, which no other file has: if that is no/,
@@ -381,7 +381,7 @@ describe("variables beside an inventory", () => {
 
   it("are found beside a file and in a folder, without their values", async () => {
     const path = put("hosts", "master-3.example.com\n");
-    const own = put("host_vars/master-3.example.com/main.yml", "password: canary\nname: master-3.example.com\n");
+    const hostVars = put("host_vars/master-3.example.com/main.yml", "password: canary\nname: master-3.example.com\n");
     put("host_vars/m1.yml", "# master-33.example.com\n");
     put("host_vars/retired-101010-abcdef/master-3.example.com", "at: 192.168.55.21\n");
     const group = put("group_vars/OSEv3/a b.yml", "x: 1\nurl: https://192.168.55.21:2379 # canary\n");
@@ -389,7 +389,7 @@ describe("variables beside an inventory", () => {
       const facts = await readableInventory(place, words);
       assert.deepEqual(facts.named, [
         { path: group, lines: [2] },
-        { path: own, lines: [2] },
+        { path: hostVars, lines: [2] },
       ]);
       const names = ["m1.yml", "master-3.example.com", "retired-101010-abcdef"];
       assert.deepEqual(
@@ -425,7 +425,7 @@ describe("variables beside an inventory", () => {
     await assert.rejects(moveHostVars(context, step), /is there already/);
     assert.equal(readFileSync(join(at, "alias.yml"), "utf8"), "canary: 4\n");
     assert.deepEqual(
-      planInventory({ ...world, inventory: await readableInventory(path, words) }, asked).map((one) => one.do),
+      planInventory({ ...world, inventory: await readableInventory(path, words) }, asked).map((step) => step.do),
       ["move-host-vars", "edit-inventory"],
     );
   });
@@ -438,7 +438,10 @@ describe("ansible-inventory is asked what an edit does", () => {
   /** This machine with another ansible-inventory. */
   const withProgram = (text: string): ScriptRunner => {
     const bin = dirname(put("bin/ansible-inventory", `#!/bin/sh\n${text}\n`, 0o755));
-    return { ...thisMachine, ask: (script, o) => thisMachine.ask(`${sh`PATH=${bin}:"$PATH"`}\n${script}`, o) };
+    return {
+      ...thisMachine,
+      ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}:"$PATH"`}\n${script}`, options),
+    };
   };
 
   it("and agrees, of a file and of a folder with every form", { skip: withoutAnsible }, async () => {
@@ -494,7 +497,8 @@ describe("ansible-inventory is asked what an edit does", () => {
     const no = { ...world, inventory, ansible: { difference: "m1 would leave the group masters" } };
     assert.throws(() => planInventory(no, change), /ansible-inventory does not agree with the edit: m1 would leave/);
     assert.equal(
-      judge(no, change, withRole(change.stays, "master")).refusals.filter((one) => /does not agree/.test(one)).length,
+      judge(no, change, withRole(change.stays, "master")).refusals.filter((message) => /does not agree/.test(message))
+        .length,
       1,
     );
     const { refusals, notes } = judge(
@@ -502,7 +506,10 @@ describe("ansible-inventory is asked what an edit does", () => {
       change,
       withRole(change.stays, "master"),
     );
-    assert.deepEqual([refusals, notes.filter((one) => /ansible-inventory was not asked/.test(one)).length], [[], 1]);
+    assert.deepEqual(
+      [refusals, notes.filter((message) => /ansible-inventory was not asked/.test(message)).length],
+      [[], 1],
+    );
   });
 
   describe("of a master that comes back", () => {
@@ -558,7 +565,7 @@ describe("ansible-inventory is asked what an edit does", () => {
       symlinkSync(`/usr/bin/${name}`, join(bin, name));
     const bare: ScriptRunner = {
       ...thisMachine,
-      ask: (script, o) => thisMachine.ask(`${sh`PATH=${bin}`}\n${script}`, o),
+      ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}`}\n${script}`, options),
     };
     assert.deepEqual(await asked(path, bare), { unanswered: "it is not installed there" });
   });

@@ -108,25 +108,25 @@ function writeCaseFiles({ files = {}, open = false }: Case): void {
 }
 
 describe("the default inventory", () => {
-  for (const one of cases) {
-    it(one.what, () => {
-      writeCaseFiles(one);
-      const { path, through } = defaultInventory(around(one.environment));
-      assert.equal(path, join(cfgFolder, one.path));
-      assert.match(through, one.through);
+  for (const example of cases) {
+    it(example.what, () => {
+      writeCaseFiles(example);
+      const { path, through } = defaultInventory(around(example.environment));
+      assert.equal(path, join(cfgFolder, example.path));
+      assert.match(through, example.through);
     });
     // its default lies below /etc, where no test writes
-    if (one.path !== "system/hosts")
-      it(`${one.what}: as Ansible says`, { skip: withoutAnsible }, () => {
-        writeCaseFiles(one);
-        const { environment, folder, home } = around(one.environment);
+    if (example.path !== "system/hosts")
+      it(`${example.what}: as Ansible says`, { skip: withoutAnsible }, () => {
+        writeCaseFiles(example);
+        const { environment, folder, home } = around(example.environment);
         const dumped = execFileSync("ansible-config", ["dump"], {
           cwd: folder,
           encoding: "utf8",
           env: { PATH: process.env["PATH"], LC_ALL: "C.UTF-8", HOME: home, ...environment },
           stdio: ["ignore", "pipe", "ignore"],
         });
-        assert.match(dumped, new RegExp(`^DEFAULT_HOST_LIST\\(.*\\) = \\['${join(cfgFolder, one.path)}'\\]$`, "m"));
+        assert.match(dumped, new RegExp(`^DEFAULT_HOST_LIST\\(.*\\) = \\['${join(cfgFolder, example.path)}'\\]$`, "m"));
       });
   }
 

@@ -42,21 +42,21 @@ function git(...words: string[]): string {
 }
 
 const { world, change } = removalPlanOf(4, [3]);
-const withCommitSetting = (commit: boolean, so = change) => ({
-  ...so,
-  settings: { ...so.settings, inventory: { ...so.settings.inventory, commit } },
+const withCommitSetting = (commit: boolean, wanted = change) => ({
+  ...wanted,
+  settings: { ...wanted.settings, inventory: { ...wanted.settings.inventory, commit } },
 });
 /** As the session looks. */
-async function lookAtWorkTree(so: Change): Promise<World> {
+async function lookAtWorkTree(wanted: Change): Promise<World> {
   const path = join(tree, "hosts");
   const { stdout } = await thisMachine.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
   const facts = inventoryFacts(stdout, path);
   assert.ok(!("unreachable" in facts));
-  const inventory = missingMasters(facts, so).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
-  return { ...world, ...(await askWorkTree({ ...world, inventory }, so, home)) };
+  const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
+  return { ...world, ...(await askWorkTree({ ...world, inventory }, wanted, home)) };
 }
-async function planInTree(commit = true, so = change): Promise<Step[]> {
-  const asked = withCommitSetting(commit, so);
+async function planInTree(commit = true, wanted = change): Promise<Step[]> {
+  const asked = withCommitSetting(commit, wanted);
   return planInventory(await lookAtWorkTree(asked), asked);
 }
 async function applySteps(steps: readonly Step[]): Promise<void> {
@@ -167,7 +167,7 @@ describe("an inventory in a git work tree", () => {
 
   describe("a master that is put back", () => {
     const stays: Change = { ...withCommitSetting(true), stays: { ...change.stays, ...change.leaves }, leaves: {} };
-    const plans = async (so = stays) => ansibleInventory.plan(await lookAtWorkTree(so), so);
+    const plans = async (wanted = stays) => ansibleInventory.plan(await lookAtWorkTree(wanted), wanted);
     const notes = async () => ansibleInventory.notes(await lookAtWorkTree(stays), stays);
     beforeEach(() => {
       put("hosts.before-101009-abcdef.orig", inventoryText(4));

@@ -7,13 +7,13 @@ import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import {
-  worldAfter,
   fileFactsOf,
   inventoryOfFile,
   master,
   removalPlanOf,
   unreachable,
   withMaster,
+  worldAfter,
 } from "../change/world.ts";
 
 const m = (n: number): string => master(n);
@@ -25,21 +25,21 @@ const { world, change: removing } = removalPlanOf(4, [3]);
 const change: Change = { ...removing, leaves: {} };
 const seen = (text: string, former: readonly string[]): World => ({
   ...world,
-  inventory: inventoryOfFile("/srv/hosts", text, { former: former.map((one) => keptCopyOf(one)) }),
+  inventory: inventoryOfFile("/srv/hosts", text, { former: former.map((name) => keptCopyOf(name)) }),
 });
 const texts = (steps: readonly Step[]) =>
   steps.map((step) => (step.do === "edit-inventory" ? [step.edit.before.path, step.edit.after] : [step.do]));
 
 describe("a master that works and is missing", () => {
   it("comes back where it was, and is then there", () => {
-    const so = seen(without1, [before]);
-    const steps = ansibleInventory.plan(so, change);
+    const state = seen(without1, [before]);
+    const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", before]]);
     assert.match(
       steps[0]?.title ?? "",
       /^\/srv\/hosts: put master-1\.example\.com back, which works and is declared, with its lines of \/srv\/hosts\.before-101010-abcdef\.orig$/,
     );
-    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, so), change), []);
+    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
   });
 
   it("comes back from the newest copy that has it, into each file of a folder, variables included", () => {
@@ -53,34 +53,34 @@ describe("a master that works and is missing", () => {
         former: [keptCopyOf(`[etcd]\n${m(0)}\n${m(1)} y=2\n${m(2)}\n`, "b")],
       },
     ];
-    const so: World = { ...world, inventory: { texts: new InventoryTexts(files), folder: "/srv/inv" } };
-    const steps = ansibleInventory.plan(so, change);
+    const state: World = { ...world, inventory: { texts: new InventoryTexts(files), folder: "/srv/inv" } };
+    const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [
       ["/srv/inv/b", `[etcd]\n${m(0)}\n${m(1)} y=2\n${m(2)}\n`],
       ["/srv/hosts", `[masters]\n${m(0)}\n${m(1)} x=1\n${m(2)}\n`],
     ]);
     // killed between the two
     assert.deepEqual(
-      texts(ansibleInventory.plan(steps.slice(0, 1).reduce(worldAfter, so), change)),
+      texts(ansibleInventory.plan(steps.slice(0, 1).reduce(worldAfter, state), change)),
       texts(steps.slice(1)),
     );
-    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, so), change), []);
+    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
   });
 
   it("two come back by one edit", () => {
     const both = `[masters]\n${m(0)} a=0\n${m(1)}\n${m(2)}\n`;
-    const so = seen(`[masters]\n${m(2)}\n`, [both]);
-    const steps = planInventoryReturn(so, change);
+    const state = seen(`[masters]\n${m(2)}\n`, [both]);
+    const steps = planInventoryReturn(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", both]]);
     assert.match(steps[0]?.title ?? "", /put master-0\.example\.com, master-1\.example\.com back, which work and are/);
     // the lifecycle asks for nothing to be left undone
-    assert.deepEqual(planInventoryReturn(steps.reduce(worldAfter, so), change), []);
+    assert.deepEqual(planInventoryReturn(steps.reduce(worldAfter, state), change), []);
   });
 
   it("one comes back although another cannot", () => {
-    const so = seen(`[masters]\n${m(2)}\n`, [`[masters]\n${m(1)} k=v\n${m(2)}\n`]);
-    assert.deepEqual(texts(planInventoryReturn(so, change)), [["/srv/hosts", `[masters]\n${m(1)} k=v\n${m(2)}\n`]]);
-    assert.match(ansibleInventory.notes(so, change).join(), /^master-0\.example\.com works .* no kept copy has it/);
+    const state = seen(`[masters]\n${m(2)}\n`, [`[masters]\n${m(1)} k=v\n${m(2)}\n`]);
+    assert.deepEqual(texts(planInventoryReturn(state, change)), [["/srv/hosts", `[masters]\n${m(1)} k=v\n${m(2)}\n`]]);
+    assert.match(ansibleInventory.notes(state, change).join(), /^master-0\.example\.com works .* no kept copy has it/);
   });
 
   const yaml = (lines: readonly string[]) => `masters:\n  hosts:\n${lines.map((line) => `    ${line}\n`).join("")}`;
@@ -93,11 +93,11 @@ describe("a master that works and is missing", () => {
   const [m0, m1, m2] = [`${m(0)}:`, `${m(1)}: { x: "a b" } # c`, `${m(2)}:`];
 
   it("comes back into a YAML inventory too", () => {
-    const so = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
-    const steps = ansibleInventory.plan(so, change);
+    const state = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
+    const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [["/srv/h.yml", yaml([m0, m1, m2])]]);
-    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, so), change), []);
-    assert.deepEqual(ansibleInventory.notes(so, change), []);
+    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
+    assert.deepEqual(ansibleInventory.notes(state, change), []);
   });
 
   it("comes back where only the files together tell its groups and its name", () => {
@@ -110,7 +110,7 @@ describe("a master that works and is missing", () => {
       former: [fileFactsOf(`/srv/inv/${name}.before-101010-abcdef.orig`, former)],
     });
     const alias = "second ansible_host=192.168.55.12\n";
-    const so: World = {
+    const state: World = {
       ...world,
       inventory: {
         texts: new InventoryTexts([
@@ -121,26 +121,26 @@ describe("a master that works and is missing", () => {
         folder: "/srv/inv",
       },
     };
-    const steps = ansibleInventory.plan(so, change);
+    const steps = ansibleInventory.plan(state, change);
     assert.deepEqual(texts(steps), [
       ["/srv/inv/a.yml", etcd([m(0), "second", m(2)])],
       ["/srv/inv/c", addresses(alias)],
       ["/srv/inv/b", hosts("second k=v\n")],
     ]);
-    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, so), change), []);
-    assert.deepEqual(ansibleInventory.notes(so, change), []);
+    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
+    assert.deepEqual(ansibleInventory.notes(state, change), []);
   });
 
   it("unless Ansible does not agree", () => {
-    const so = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
+    const state = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
     const no = { difference: "m9 would leave the group masters", back: [m(1)] };
-    assert.deepEqual(ansibleInventory.plan({ ...so, ansible: no }, change), []);
+    assert.deepEqual(ansibleInventory.plan({ ...state, ansible: no }, change), []);
     assert.match(
-      ansibleInventory.notes({ ...so, ansible: no }, change).join(),
+      ansibleInventory.notes({ ...state, ansible: no }, change).join(),
       /^master-1.* does not agree .* m9 would/,
     );
     // what it says of a removal is not about that
-    assert.equal(ansibleInventory.plan({ ...so, ansible: { difference: "m9" } }, change).length, 1);
+    assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
   });
 
   it("waits until what leaves has left", () =>
@@ -172,11 +172,11 @@ describe("a master that works and is missing", () => {
     ["one of an inventory that is not understood", seen("[masters\n", [before]), undefined],
     ["one of an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],
   ];
-  for (const [what, so, told] of none)
+  for (const [what, state, expected] of none)
     it(`not ${what}`, () => {
-      assert.deepEqual(ansibleInventory.plan(so, change), []);
-      const notes = ansibleInventory.notes(so, change);
-      assert.equal(notes.length, told === undefined ? 0 : 1, notes.join());
-      if (told !== undefined) assert.match(notes[0] ?? "", told);
+      assert.deepEqual(ansibleInventory.plan(state, change), []);
+      const notes = ansibleInventory.notes(state, change);
+      assert.equal(notes.length, expected === undefined ? 0 : 1, notes.join());
+      if (expected !== undefined) assert.match(notes[0] ?? "", expected);
     });
 });

@@ -165,7 +165,7 @@ describe("a folder of inventories on another host", () => {
     ] as const)
       // prettier-ignore
       assert.deepEqual(
-        readdirSync(join(folder, at)).filter((one) => one.startsWith(`${name}.before-`)).toSorted(), // prettier-ignore
+        readdirSync(join(folder, at)).filter((entry) => entry.startsWith(`${name}.before-`)).toSorted(), // prettier-ignore
         [2, 3].map((n) => `${name}.before-${testRunName(n)}.cfg`),
       );
     assert.equal(realpathSync(path), folder);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { parseCounted, parseSizeAndHash, parsePrepared } from "../../providers/archive/archive-script.ts";
-import { backupPlace, type BackupRun, namePattern } from "../../providers/archive/names.ts";
+import { parseCounted, parsePrepared, parseSizeAndHash } from "../../providers/archive/archive-script.ts";
+import { type BackupRun, backupPlace, namePattern } from "../../providers/archive/names.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
 
 const run: BackupRun = { directory: "/backup", run: "r-1", date: "20261123" };
@@ -43,23 +43,23 @@ describe("names", () => {
 describe("names that count as ours", () => {
   const isOurs = (kind: Parameters<typeof namePattern>[0], file: string) =>
     new RegExp(`^(?:${namePattern(kind, "m1.example.com")})$`).test(file);
-  const own = "m1.example.com-20261123-213301-0a1b2c";
+  const name = "m1.example.com-20261123-213301-0a1b2c";
 
   test("what a run makes is counted, each kind by itself", () => {
-    assert.ok(isOurs("master", `${own}.tar.gz`) && isOurs("master", `${own}.tar`));
-    assert.ok(isOurs("etcd-config", `etcd-config-${own}.tar.gz`));
-    assert.ok(isOurs("etcd-snapshot", `etcd-snapshot-${own}.db`));
-    assert.ok(isOurs("etcd-v2", `etcd-v2-${own}.tar.gz`));
+    assert.ok(isOurs("master", `${name}.tar.gz`) && isOurs("master", `${name}.tar`));
+    assert.ok(isOurs("etcd-config", `etcd-config-${name}.tar.gz`));
+    assert.ok(isOurs("etcd-snapshot", `etcd-snapshot-${name}.db`));
+    assert.ok(isOurs("etcd-v2", `etcd-v2-${name}.tar.gz`));
   });
 
   const others: [string, string][] = [
     ["the vendor's own archive", "m1.example.com-20261123.tar.gz"],
     ["another host's", "m11example.com-20261123-213301-0a1b2c.tar.gz"],
-    ["a host whose name ends alike", `x${own}.tar.gz`],
-    ["another kind's", `etcd-config-${own}.tar.gz`],
-    ["an unfinished one", `${own}.tar.gz.part`],
-    ["a manifest", `${own}.tar.gz.json`],
-    ["a copy", `${own}.tar.gz~`],
+    ["a host whose name ends alike", `x${name}.tar.gz`],
+    ["another kind's", `etcd-config-${name}.tar.gz`],
+    ["an unfinished one", `${name}.tar.gz.part`],
+    ["a manifest", `${name}.tar.gz.json`],
+    ["a copy", `${name}.tar.gz~`],
   ];
   for (const [what, file] of others) test(`not ${what}`, () => assert.ok(!isOurs("master", file)));
 });

@@ -10,19 +10,19 @@ import { signerFolders } from "../../providers/openshift/host/paths.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
 import { Refusal, Unanswered } from "../../providers/text/refusal.ts";
 import {
-  worldAfter,
   archivedAuthorityOf,
+  authorityFactsAt,
   changeWithout,
-  sha256OfText,
   healthyWorld,
   inventoryOfFile,
   inventoryText,
   master,
-  authorityFactsAt,
   removalPlanOf,
+  sha256OfText,
   swap,
   unreachable,
   withMaster,
+  worldAfter,
 } from "../change/world.ts";
 
 type HandOverOrder = Step<"hand-over">;
@@ -46,10 +46,10 @@ const numberIn = (host: string): string => /\d/.exec(host)?.[0] ?? "";
 /** Who holds what, by number: `{ 0: ["serial 1F", "etcd 0A"] }`; all others nothing. */
 function holding(world: World, held: Readonly<Record<number, MasterFacts["authority"]>>): World {
   return Object.keys(world.hosts).reduce(
-    (so, name) =>
-      "unreachable" in (so.hosts[name] ?? {})
-        ? so
-        : withMaster(so, name, { authority: held[Number(numberIn(name))] ?? [] }),
+    (state, name) =>
+      "unreachable" in (state.hosts[name] ?? {})
+        ? state
+        : withMaster(state, name, { authority: held[Number(numberIn(name))] ?? [] }),
     world,
   );
 }
@@ -109,12 +109,12 @@ describe("the first master leaves", () => {
     }
   });
   it("another leaves: nothing is to be done", () => {
-    const { world: so, change: last } = removalPlanOf(4, [3]);
-    assert.deepEqual(stepsInBrief(so, last), []);
+    const { world: state, change: last } = removalPlanOf(4, [3]);
+    assert.deepEqual(stepsInBrief(state, last), []);
   });
   it("the first two leave: the third is the successor", () => {
-    const { world: so, change: two } = removalPlanOf(5, [0, 1]);
-    assert.deepEqual(stepsInBrief(so, two), [
+    const { world: state, change: two } = removalPlanOf(5, [0, 1]);
+    assert.deepEqual(stepsInBrief(state, two), [
       "openshift 1F 0>2",
       "openshift 1F 0>3",
       "openshift 1F 0>4",
@@ -209,9 +209,9 @@ describe("who holds it, and who is to have it", () => {
   ];
   for (const [what, held, steps] of cases)
     it(what, () => {
-      const so = holding(world, held);
-      assert.deepEqual(stepsInBrief(so, change), steps);
-      assert.deepEqual(stepsInBrief(settled(so, change), change), []);
+      const state = holding(world, held);
+      assert.deepEqual(stepsInBrief(state, change), steps);
+      assert.deepEqual(stepsInBrief(settled(state, change), change), []);
     });
 
   it("the place of the copy is told, whichever it is", () => {
@@ -221,36 +221,38 @@ describe("who holds it, and who is to have it", () => {
     assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\);/);
   });
   it("what it takes the place of is told", () => {
-    const so = holding(world, {
+    const state = holding(world, {
       0: [authorityFactsAt(etcdSerialPath, "0A")],
       1: [authorityFactsAt(etcdSerialPath, "09")],
     });
-    assert.match(planAuthority(so, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
+    assert.match(planAuthority(state, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
   });
   it("a holder in the middle leaves; of equal serials the first of the inventory gives it on", () => {
     const middle = removalPlanOf(4, [2]);
-    const so = holding(middle.world, { 2: [authorityFactsAt(etcdSerialPath, "0A"), authorityFactsAt(serial, "1F")] });
-    assert.deepEqual(stepsInBrief(so, middle.change), [
+    const state = holding(middle.world, {
+      2: [authorityFactsAt(etcdSerialPath, "0A"), authorityFactsAt(serial, "1F")],
+    });
+    assert.deepEqual(stepsInBrief(state, middle.change), [
       "openshift 1F 2>0",
       "openshift 1F 2>1",
       "openshift 1F 2>3",
       "etcd 0A 2>0",
     ]);
-    const [first = assert.fail()] = planAuthority(so, middle.change);
-    assert.deepEqual(stepsInBrief(worldAfter(so, first), middle.change), [
+    const [first = assert.fail()] = planAuthority(state, middle.change);
+    assert.deepEqual(stepsInBrief(worldAfter(state, first), middle.change), [
       "openshift 1F 0>1",
       "openshift 1F 0>3",
       "etcd 0A 2>0",
     ]);
-    assert.deepEqual(stepsInBrief(settled(so, middle.change), middle.change), []);
+    assert.deepEqual(stepsInBrief(settled(state, middle.change), middle.change), []);
   });
   it("a copy on the last that leaves, with another tree, harms the first's nothing", () => {
     const last = removalPlanOf(4, [3]);
-    const so = holding(last.world, {
+    const state = holding(last.world, {
       0: [authorityFactsAt(etcdSerialPath, "0A")],
       3: [authorityFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
     });
-    assert.deepEqual(stepsInBrief(so, last.change), []);
+    assert.deepEqual(stepsInBrief(state, last.change), []);
   });
   it("a holder that stays and is not the first of the inventory stays it, when another leaves", () => {
     const last = removalPlanOf(4, [3]);
@@ -262,13 +264,13 @@ describe("who holds it, and who is to have it", () => {
 
   describe("the order is the inventory's", () => {
     it("of [etcd]: another first, another successor", () => {
-      const so = withInventory(world, etcdGroup([0, 3, 2, 1]));
-      assert.deepEqual(stepsInBrief(so, change).at(-1), "etcd 0A 0>3");
-      assert.deepEqual(stepsInBrief(so, change).slice(0, 3), stepsInBrief(world, change).slice(0, 3));
+      const state = withInventory(world, etcdGroup([0, 3, 2, 1]));
+      assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>3");
+      assert.deepEqual(stepsInBrief(state, change).slice(0, 3), stepsInBrief(world, change).slice(0, 3));
     });
     it("of equal holders the first in the inventory", () => {
-      const so = withInventory(world, etcdGroup([3, 2, 1, 0]));
-      const alike = holding(so, {
+      const state = withInventory(world, etcdGroup([3, 2, 1, 0]));
+      const alike = holding(state, {
         0: [authorityFactsAt(etcdSerialPath, "0A")],
         2: [authorityFactsAt(etcdSerialPath, "0A")],
       });
@@ -283,14 +285,14 @@ describe("who holds it, and who is to have it", () => {
       );
     });
     it("aliases by ansible_host", () => {
-      const so = withInventory(world, (text) =>
+      const state = withInventory(world, (text) =>
         swap(
           text,
           "[etcd]\nmaster-[0:3].example.com\n",
           "[etcd]\ne0 ansible_host=192.168.55.8\ne2 ansible_host=192.168.55.13\ne1 ansible_host=192.168.55.12\n",
         ),
       );
-      assert.deepEqual(stepsInBrief(so, change).at(-1), "etcd 0A 0>2");
+      assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>2");
     });
     for (const [what, inventory] of [
       ["cannot be read", { unreachable: "ENOENT" }],
@@ -310,10 +312,10 @@ describe("the holder is gone", () => {
   const days = ["2026-11-22T10:00:00.000Z", "2026-11-21T10:00:00.000Z"] as const;
 
   it("from the newest archive, its age and hash told", () => {
-    const so = withArchives(gone, 0, archivedAuthorityOf(all, days[0]), archivedAuthorityOf(all, days[1]));
-    const steps = planAuthority(so, change);
+    const state = withArchives(gone, 0, archivedAuthorityOf(all, days[0]), archivedAuthorityOf(all, days[1]));
+    const steps = planAuthority(state, change);
     assert.deepEqual(
-      stepsInBrief(so, change),
+      stepsInBrief(state, change),
       [1, 2, 3].map((n) => `openshift 1F 2026-11-22>${n}`).concat("etcd 0A 2026-11-22>1"),
     );
     assert.match(
@@ -324,10 +326,10 @@ describe("the holder is gone", () => {
     );
   });
   it("killed in between, the next run does the rest; then nothing is left", () => {
-    const so = withArchives(gone, 0, archivedAuthorityOf(all));
-    const steps = planAuthority(so, change);
+    const state = withArchives(gone, 0, archivedAuthorityOf(all));
+    const steps = planAuthority(state, change);
     for (const n of steps.keys()) {
-      const killed = steps.slice(0, n).reduce(worldAfter, so);
+      const killed = steps.slice(0, n).reduce(worldAfter, state);
       assert.equal(stepsInBrief(killed, change).length, steps.length - n);
       assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
     }
@@ -346,13 +348,15 @@ describe("the holder is gone", () => {
       [1, 2, 3].map((n) => `openshift 1F 2026-11-21>${n}`).concat("etcd 0A 2026-11-22>1"),
     ));
   it("a survivor's newer serial goes first, an older one does not", () => {
-    const so = withArchives(gone, 0, archivedAuthorityOf(all));
-    const newer = withMaster(so, master(1), {
+    const state = withArchives(gone, 0, archivedAuthorityOf(all));
+    const newer = withMaster(state, master(1), {
       authority: [authorityFactsAt(etcdSerialPath, "0B"), authorityFactsAt(serial, "20")],
     });
     assert.deepEqual(stepsInBrief(newer, change), []);
     assert.equal(
-      stepsInBrief(withMaster(so, master(1), { authority: [authorityFactsAt(etcdSerialPath, "09")] }), change).at(-1),
+      stepsInBrief(withMaster(state, master(1), { authority: [authorityFactsAt(etcdSerialPath, "09")] }), change).at(
+        -1,
+      ),
       "etcd 0A 2026-11-20>1",
     );
   });
@@ -360,20 +364,20 @@ describe("the holder is gone", () => {
     const foreign = archivedAuthorityOf([
       authorityFactsAt(etcdSerialPath, "FF", { certificate: [sha256OfText("foreign")] }),
     ]);
-    const so = withMaster(withArchives(gone, 0, foreign), master(1), {
+    const state = withMaster(withArchives(gone, 0, foreign), master(1), {
       authority: [authorityFactsAt(etcdSerialPath, "01")],
     });
-    assert.deepEqual(stepsInBrief(so, change), []);
+    assert.deepEqual(stepsInBrief(state, change), []);
   });
   it("encrypted without an identity: none; with one: taken", () => {
     const archive = { ...archivedAuthorityOf(all), stored: { sha256: sha256OfText("age"), bytes: 1 } };
-    const so = withArchives(gone, 0, archive);
-    assert.deepEqual(stepsInBrief(so, change), []);
+    const state = withArchives(gone, 0, archive);
+    assert.deepEqual(stepsInBrief(state, change), []);
     const backup = { ...change.settings.backup, identity: "~/age.key" };
-    assert.equal(stepsInBrief(so, { ...change, settings: { ...change.settings, backup } }).length, 4);
+    assert.equal(stepsInBrief(state, { ...change, settings: { ...change.settings, backup } }).length, 4);
   });
   it("archives of a host that answers count for nothing", () => {
-    const newer = archivedAuthorityOf(all.map((one) => ({ ...one, serial: "FFFF" })));
+    const newer = archivedAuthorityOf(all.map((authority) => ({ ...authority, serial: "FFFF" })));
     assert.deepEqual(stepsInBrief(withArchives(world, 0, newer), change), stepsInBrief(world, change));
   });
   it("no archive: nothing to do, which Preflight refuses", () => assert.deepEqual(stepsInBrief(gone, change), []));
@@ -391,9 +395,9 @@ describe("the holder is gone", () => {
 
 describe("what is refused is not planned", () => {
   it("a distrusted authority", () => {
-    const so = withMaster(fourth.world, master(3), { trust: { openshift: [], etcd: [] } });
+    const state = withMaster(fourth.world, master(3), { trust: { openshift: [], etcd: [] } });
     assert.throws(
-      () => planAuthority(so, fourth.change),
+      () => planAuthority(state, fourth.change),
       (error) =>
         error instanceof Refusal && !(error instanceof Unanswered) && /is not the cluster's/.test(error.message),
     );
@@ -413,14 +417,14 @@ it("whoever holds what: the plan, carried out, leaves nothing to do and lowers n
   fc.assert(
     fc.property(held, leaving, (all, gone) => {
       const { world, change } = removalPlanOf(4, gone);
-      const so = holding(
+      const state = holding(
         world,
-        all.map((places) => places.map((one) => authorityFactsAt(one.path, one.serial.toString(16)))),
+        all.map((places) => places.map((place) => authorityFactsAt(place.path, place.serial.toString(16)))),
       );
-      const done = settled(so, change);
+      const done = settled(state, change);
       assert.deepEqual(stepsInBrief(done, change), []);
       for (const name of ["openshift", "etcd"] as const) {
-        const before = custodyOf(so, change, name).holder;
+        const before = custodyOf(state, change, name).holder;
         const now = custodyOf(done, { ...change, leaves: {} }, name).holder;
         assert.equal(now?.serial, before?.serial);
       }
@@ -466,15 +470,15 @@ describe("what read tells", () => {
     ));
   it("a holder that cannot be asked, or is declared no more, is not lost", () => {
     assert.deepEqual(authorityNotes(unreachable(world, master(0)), change, recorded), []);
-    const { world: so, change: less } = fourth;
-    assert.deepEqual(authorityNotes(settled(so, less), less, recorded), []);
+    const { world: state, change: less } = fourth;
+    assert.deepEqual(authorityNotes(settled(state, less), less, recorded), []);
   });
   it("doubled", () => {
-    const so = withMaster(world, master(2), {
+    const state = withMaster(world, master(2), {
       authority: [authorityFactsAt(etcdSerialPath, "01", { certificate: [sha256OfText("x")] })],
     });
     assert.match(
-      authorityNotes(so, change, recorded).join("\n"),
+      authorityNotes(state, change, recorded).join("\n"),
       /^etcd's CA .* is not one but several: master-0.*; master-2.*$/,
     );
     assert.deepEqual(
@@ -491,8 +495,8 @@ describe("what read tells", () => {
 describe("the signers that the first master alone has", () => {
   const { world, change } = fourth;
   const [logging, catalog] = signerFolders;
-  const planned = (so: World, change: Change) =>
-    planAuthority(so, change).flatMap((step) =>
+  const planned = (state: World, change: Change) =>
+    planAuthority(state, change).flatMap((step) =>
       step.do === "take-signer" ? [`${step.folder} ${"host" in step.from ? "host" : "archive"}>${step.host}`] : [],
     );
   const having = withMaster(world, master(0), { signers: signerFolders });

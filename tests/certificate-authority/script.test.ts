@@ -29,7 +29,7 @@ import {
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { startSshd, type Sshd } from "../remote/sshd.ts";
+import { type Sshd, startSshd } from "../remote/sshd.ts";
 import {
   ansibleConfiguration,
   authorityIn,
@@ -65,7 +65,7 @@ after(async () => {
 beforeEach(() => {
   const folder = mkdtempSync(join(realpathSync(sshd.folder), "it's a $folder "));
   [from, to] = [join(folder, "from"), join(folder, "to")];
-  for (const one of [from, to]) mkdirSync(one, { mode: 0o700 });
+  for (const path of [from, to]) mkdirSync(path, { mode: 0o700 });
   cpSync(join(made.cluster, "ca.crt"), join(to, "ca.crt"));
 });
 
@@ -75,12 +75,12 @@ const pack = async (folder: string, ...names: string[]): Promise<Buffer> =>
 const tree = ["ca", "generated_certs"];
 type Over = Partial<Parameters<typeof takeEtcdAuthority>[0]>;
 const take = async (stdin: Buffer, digest: string, over: Over = {}): Promise<string> => {
-  const o = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
-  return (await host.run(takeEtcdAuthority(o), { ...quick, stdin })).stdout;
+  const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
+  return (await host.run(takeEtcdAuthority(options), { ...quick, stdin })).stdout;
 };
 const takeSerialFile = async (stdin: Buffer, digest: string, over: Over = {}): Promise<string> => {
-  const o = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
-  return (await host.run(takeSerial(o), { ...quick, stdin })).stdout;
+  const options = { members: [], root: ".", gzip: false, digest, run: runName, folder: to, ...over };
+  return (await host.run(takeSerial(options), { ...quick, stdin })).stdout;
 };
 /** It says no, for that reason, and nothing at the target is other than before. */
 async function refuses(work: () => Promise<unknown>, reason: RegExp): Promise<void> {
@@ -93,13 +93,13 @@ async function refuses(work: () => Promise<unknown>, reason: RegExp): Promise<vo
   });
   assert.deepEqual(inventoryOf(to), was);
 }
-/** What came is what was there: kinds, modes, owners, contents; and nothing of ours stays. */
+/** The copy equals the source in kinds, modes, owners and contents, and no scratch file stays. */
 function arrived(kept: readonly string[] = []): void {
   const source = inventoryOf(from);
   const target = inventoryOf(to);
   for (const [name, what] of Object.entries(source)) assert.equal(target[name], what, name);
   const others = Object.keys(target).filter(
-    (name) => !(name in source) && !kept.some((one) => name === one || name.startsWith(`${one}/`)),
+    (name) => !(name in source) && !kept.some((entry) => name === entry || name.startsWith(`${entry}/`)),
   );
   assert.deepEqual(others, ["ca.crt"]);
 }
@@ -244,12 +244,12 @@ describe("etcd's CA, out of an archive", () => {
     const root = hostTree("etc/etcd");
     const digest = treeDigest(join(root, "etc/etcd"));
     const whole = archive(root, "-z");
-    const o = { members: tree.map((name) => `etc/etcd/${name}`), root: "etc/etcd", gzip: true };
+    const options = { members: tree.map((name) => `etc/etcd/${name}`), root: "etc/etcd", gzip: true };
     const flipped = Buffer.from(whole);
     flipped.writeUInt8(flipped.readUInt8(whole.length >> 1) ^ 1, whole.length >> 1);
     for (const bytes of [whole.subarray(0, whole.length >> 1), flipped, Buffer.alloc(0), Buffer.from("no archive")])
-      await refuses(() => take(bytes, digest, o), /cannot be unpacked|is not what was read/);
-    await refuses(() => take(whole, digest, { ...o, members: ["etc/etcd/gone"] }), /cannot be unpacked/);
+      await refuses(() => take(bytes, digest, options), /cannot be unpacked|is not what was read/);
+    await refuses(() => take(whole, digest, { ...options, members: ["etc/etcd/gone"] }), /cannot be unpacked/);
   });
 });
 

@@ -1,31 +1,31 @@
 /** Etcd on hosts that are no masters, on all of them or on some: adopted, and the whole retirement of a master. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { removalPlansFor } from "../../providers/chain.ts";
 import { withSeenNames } from "../../providers/change/host-names.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { planSnapshot } from "../../providers/etcd-snapshot/plan.ts";
+import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { type MasterFacts, masterFacts, nodeFacts } from "../../providers/openshift/master/facts.ts";
-import { declaredHosts, checkSettings } from "../../providers/settings.ts";
+import { checkSettings, declaredHosts } from "../../providers/settings.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 import {
   type Given,
-  masterAddress,
-  worldAfter,
-  settingsWith,
   healthyWorld,
-  memberIdOf,
   inventoryOfFile,
   inventoryText,
   master,
+  masterAddress,
   masterParts,
   mastersOf,
+  memberIdOf,
   nodeAddresses,
   nodeParts,
   probed,
+  settingsWith,
+  worldAfter,
 } from "./world.ts";
 
 const count = 4;
@@ -65,26 +65,26 @@ const ofEtcd = ["etcd.conf", "manifest", "members", "status", "health", "alarms"
 const clients = (places: EtcdHosts): string[] => places.map((name) => `https://${name}:2379`);
 
 function masterOn(n: number, places: EtcdHosts): MasterFacts {
-  const own = masterParts(n, count);
+  const parts = masterParts(n, count);
   const member = places[n] === master(n) ? memberOn(n, places) : undefined;
   const without: Record<string, Given> = {
-    ...Object.fromEntries(Object.entries(own).filter(([name]) => !(ofEtcd as readonly string[]).includes(name))),
+    ...Object.fromEntries(Object.entries(parts).filter(([name]) => !(ofEtcd as readonly string[]).includes(name))),
     "etcd.conf": { state: "absent" },
     pods: "apiserver.yaml\ncontroller.yaml\n",
     "etcd-data": "",
-    started: textGiven(own["started"]).replace(/^2379.*\n/, ""),
-    authority: textGiven(own["authority"]).replace(/^\/etc\/etcd.*\n/m, ""),
-    trust: textGiven(own["trust"]).replace(/^\/etc\/etcd.*\n/m, ""),
+    started: textGiven(parts["started"]).replace(/^2379.*\n/, ""),
+    authority: textGiven(parts["authority"]).replace(/^\/etc\/etcd.*\n/m, ""),
+    trust: textGiven(parts["trust"]).replace(/^\/etc\/etcd.*\n/m, ""),
     certificates: "",
   };
-  const config = textGiven(own["master-config"]).replace(/( {2}- https.*\n)+/, () =>
+  const config = textGiven(parts["master-config"]).replace(/( {2}- https.*\n)+/, () =>
     clients(places)
       .map((url) => `  - ${url}\n`)
       .join(""),
   );
-  const flanneld = textGiven(own["flanneld"]).replace(/(?<=ENDPOINTS=).*/, clients(places).join());
+  const flanneld = textGiven(parts["flanneld"]).replace(/(?<=ENDPOINTS=).*/, clients(places).join());
   const etcdParts = Object.fromEntries(ofEtcd.flatMap((name) => (member?.[name] ? [[name, member[name]]] : [])));
-  return masterFacts(probed({ ...(member ? { ...own, ...etcdParts } : without), "master-config": config, flanneld }));
+  return masterFacts(probed({ ...(member ? { ...parts, ...etcdParts } : without), "master-config": config, flanneld }));
 }
 
 function etcdOn(n: number, places: EtcdHosts): MasterFacts {
@@ -212,8 +212,11 @@ describe("etcd on hosts of its own", () => {
 
   it("an ill member stops a removal, on whichever host it is", () => {
     const { world, change } = seen(apart, [3]);
-    const one = world.hosts[etcdHost(1)] as MasterFacts;
-    const ill = { ...one, etcd: one.etcd && { ...one.etcd, healthy: false, detail: "context deadline exceeded" } };
+    const facts = world.hosts[etcdHost(1)] as MasterFacts;
+    const ill = {
+      ...facts,
+      etcd: facts.etcd && { ...facts.etcd, healthy: false, detail: "context deadline exceeded" },
+    };
     const masters = { ...world.hosts, [etcdHost(1)]: ill };
     assert.match(
       refusalsTold({ ...world, hosts: masters }, change, mastersOf(count)).join("\n"),
@@ -237,10 +240,10 @@ describe("etcd on two of four masters and one other host", () => {
     const { world, change } = seen(mixed, [1], risks);
     assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
     const { steps, then } = carriedOut(world, change);
-    const own = steps.flatMap(([type, step]) => (type === "EtcdMembership" ? [step] : []));
-    const removed = own.flatMap((step) => (step.do === "remove-member" ? [step.member] : []));
+    const hostSteps = steps.flatMap(([type, step]) => (type === "EtcdMembership" ? [step] : []));
+    const removed = hostSteps.flatMap((step) => (step.do === "remove-member" ? [step.member] : []));
     assert.deepEqual(removed, [memberIdOf(1)]);
-    const edits = own.filter((step) => step.do === "edit").map(({ host }) => host);
+    const edits = hostSteps.filter((step) => step.do === "edit").map(({ host }) => host);
     assert.deepEqual(edits, [master(0), etcdHost(2)]);
     assert.deepEqual(left(then, change), []);
   });

@@ -13,22 +13,22 @@ import { type MasterFacts, masterFacts } from "../../providers/openshift/master/
 import { checkSettings } from "../../providers/settings.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 import {
-  masterAddress,
-  worldAfter,
   balancerAddresses,
   balancerParts,
   clusterParts,
-  settingsWith,
   haproxyText,
   healthyWorld,
   inventoryOfFile,
   inventoryText,
   master,
+  masterAddress,
   masterParts,
   mastersOf,
   probed,
   removalPlanOf,
+  settingsWith,
   withCluster,
+  worldAfter,
 } from "./world.ts";
 
 const count = 4;
@@ -51,7 +51,7 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Change["c
   const { settings, removals } = removalPlanOf(count, []).change;
   const hosts = (some: readonly number[]): HostAddresses =>
     Object.fromEntries(some.map((n) => [declared(n), masterAddress(n)]));
-  const survivors = hosts(all.filter((n) => !leaving.includes(n)));
+  const staying = hosts(all.filter((n) => !leaving.includes(n)));
   const parts = clusterParts(count, leaving.map(master));
   const nodes = all.reduce(
     (text, n) => text.replace(`${master(n)}|`, `${node(n)}|`),
@@ -68,20 +68,20 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Change["c
   const raw = clusterFacts(probed({ ...parts, nodes: [nodes, 0] }));
   const pods = Object.fromEntries(leaving.map((n) => [declared(n), raw.pods[master(n)] ?? []]));
   const change: Change = {
-    stays: asMasters(survivors),
+    stays: asMasters(staying),
     leaves: asMasters(hosts(leaving)),
-    settings: { ...settings, ...checkSettings(settingsWith(survivors)) },
+    settings: { ...settings, ...checkSettings(settingsWith(staying)) },
     removals,
     called,
   };
-  const so: World = {
+  const state: World = {
     ...world,
     hosts: Object.fromEntries(masters) as World["hosts"],
     cluster: { ...raw, pods },
     inventory: inventoryOfFile("/srv/stack/hosts", `${groups.join("\n")}\n[lb]${lb.split("\n[nodes]")[0] ?? ""}\n`),
   };
-  const known = withSeenNames(so, change);
-  return { world: { ...so, cluster: withDeclaredNames(so.cluster, known) }, change: known, before: hosts(all) };
+  const known = withSeenNames(state, change);
+  return { world: { ...state, cluster: withDeclaredNames(state.cluster, known) }, change: known, before: hosts(all) };
 }
 
 const namings: Readonly<Record<string, NamesOfHosts>> = {
@@ -125,7 +125,7 @@ for (const [shape, names] of Object.entries(namings))
       assert.match(commands, new RegExp(`oc adm drain ${names.node(3)} `));
       assert.match(commands, new RegExp(`oc delete node ${names.node(3)}$`, "m"));
       const then = change.removals.reduce(
-        (so, { plan }) => plan(so, change).reduce((now, step) => worldAfter(now, step), so),
+        (state, { plan }) => plan(state, change).reduce((now, step) => worldAfter(now, step), state),
         world,
       );
       for (const n of [0, 1, 2]) {
@@ -164,7 +164,7 @@ it("two Nodes that a host may be: refused, with both; that which it was before i
   const with2 = (called?: Change["called"]) => {
     const { world, change, before } = seen([], names, called);
     assert.ok(isReachable(world.cluster));
-    const raw = world.cluster.nodes.map(({ called: own, ...node }) => ({ ...node, name: own ?? node.name }));
+    const raw = world.cluster.nodes.map(({ called: nodeName, ...node }) => ({ ...node, name: nodeName ?? node.name }));
     const old = { name: stale, unschedulable: false, ready: false, address: masterAddress(3) };
     const cluster = { ...world.cluster, nodes: [...raw, old] };
     const known = withSeenNames({ ...world, cluster }, { ...change, called: called ?? {} });
@@ -190,8 +190,8 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
       const parts = { ...balancerParts(name, count), "config:1": text };
       return [name, { ...balancerFacts(probed(parts), "/etc/haproxy/haproxy.cfg"), api: `${name}:443` }];
     });
-    const so = { ...world, hosts: Object.fromEntries(masters), balancers: Object.fromEntries(balancers) };
-    return { world: so, change: withSeenNames(so, change) };
+    const state = { ...world, hosts: Object.fromEntries(masters), balancers: Object.fromEntries(balancers) };
+    return { world: state, change: withSeenNames(state, change) };
   };
   it("is adopted", () => {
     const { world, change } = hosts([]);
@@ -216,14 +216,14 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
   });
   it("a load balancer's own command that is told another port is refused", () => {
     const { world, change } = hosts([]);
-    const told = (apiPort: number) => {
+    const messageFrom = (apiPort: number) => {
       const command = { kind: "command", set: "true", verify: "true", apiPort, environment: {} } as const;
       const settings = { ...change.settings, loadBalancers: { ...change.settings.loadBalancers, f5: command } };
       return judge(world, { ...change, settings }, undefined).refusals;
     };
-    assert.deepEqual(told(443), []);
+    assert.deepEqual(messageFrom(443), []);
     assert.match(
-      told(8443).join(),
+      messageFrom(8443).join(),
       /^f5: its command is told servers at port 8443, .* listen on 443: set `apiPort: 443`/,
     );
   });

@@ -38,7 +38,7 @@ describe("scheduleOf", () => {
       const found = scheduleOf(steps, 7);
       assert.deepEqual(stagesInBrief(found), stages);
       assert.deepEqual(
-        found.map((one) => one.atOnce),
+        found.map((stage) => stage.atOnce),
         atOnce,
       );
     });
@@ -67,16 +67,16 @@ describe("scheduleOf", () => {
         const all = stages.flatMap(({ chains }) => chains.flat());
         assert.deepEqual(new Set(all), new Set(steps));
         assert.equal(all.length, steps.length);
-        const of = (name: string, some: readonly Step[]) => some.filter((one) => one.host === name);
+        const of = (name: string, some: readonly Step[]) => some.filter((step) => step.host === name);
         for (const name of ["a", "b", "c", "d", "e"]) assert.deepEqual(of(name, all), of(name, steps));
-        // what is parted by a step that goes alone stays on its side
-        const place = new Map(stages.flatMap(({ chains }, at) => chains.flat().map((one) => [one, at] as const)));
-        for (const [at, one] of steps.entries())
-          if (at > 0) assert.ok((place.get(one) ?? -1) >= (place.get(steps[at - 1] ?? one) ?? 0));
+        // no step crosses one that runs alone
+        const place = new Map(stages.flatMap(({ chains }, at) => chains.flat().map((step) => [step, at] as const)));
+        for (const [at, step] of steps.entries())
+          if (at > 0) assert.ok((place.get(step) ?? -1) >= (place.get(steps[at - 1] ?? step) ?? 0));
         for (const { chains, atOnce: bound, apart: beside } of stages) {
           const hosts = chains.map(([first]) => first?.host);
           assert.equal(new Set(hosts).size, hosts.length, "one chain of each host");
-          const kinds = new Set(chains.flat().map((one) => one.apart ?? one.do));
+          const kinds = new Set(chains.flat().map((step) => step.apart ?? step.do));
           if (chains.flat().length > 1) assert.ok(kinds.size === 1 && (kinds.has(true) || kinds.has("backup")));
           assert.equal(bound, beside ? atOnce : chains.length);
         }

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { applyPatch } from "diff";
 import fc from "fast-check";
-import { diffOf, editsOfStep, stepLabel, renderSteps } from "../../providers/change/show.ts";
+import { diffOf, editsOfStep, renderSteps, stepLabel } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { planMembership } from "../../providers/etcd-membership/plan.ts";
 import { planMasterConfig } from "../../providers/master-config/plan.ts";
 import { type FileReplacement, isReachable } from "../../providers/openshift/host/facts.ts";
 import { maskLine } from "../../providers/text/mask.ts";
 import { effort } from "../openshift/effort.ts";
-import { fileFactsOf, memberIdOf, master, removalPlanOf, withFile } from "./world.ts";
+import { fileFactsOf, master, memberIdOf, removalPlanOf, withFile } from "./world.ts";
 
 const edit = (before: string, after: string, path = "/etc/origin/master/master-config.yaml"): FileReplacement => ({
   before: fileFactsOf(path, before),
@@ -198,7 +198,7 @@ describe("diffOf", () => {
   const lines = (n: number) => Array.from({ length: n }, (_, at) => `line ${at}\n`).join("");
 
   /** The diff package may put an `Index:` line before the header. */
-  const unified = (one: FileReplacement): string => diffOf(one).replace(/^Index: .*\n/, "");
+  const unified = (edit: FileReplacement): string => diffOf(edit).replace(/^Index: .*\n/, "");
 
   it("is a unified diff with two lines of context", () =>
     assert.equal(

@@ -1,6 +1,6 @@
 /**
  * A healthy cluster as the probes would have seen it, for the tests of the plan: the texts are those of `lab/hosts.sh` and `lab/stack.ts`, and every fact goes
- * through the readers of `facts.ts`. A test changes one thing of it; `after` says what the hosts show once a step is done.
+ * through the readers of `facts.ts`. A test changes one thing of it; `worldAfter` says what the hosts show once a step is done.
  */
 import { createHash } from "node:crypto";
 import type { ArchivedAuthority } from "../../providers/archive/archived-authority.ts";
@@ -13,8 +13,8 @@ import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
 import { serverEntries } from "../../providers/openshift/haproxy/edit.ts";
 import { type BalancerFacts, balancerFacts } from "../../providers/openshift/haproxy/facts.ts";
 import {
-  type FileReplacement,
   type FileFacts,
+  type FileReplacement,
   type HostAddresses,
   isReachable,
 } from "../../providers/openshift/host/facts.ts";
@@ -33,13 +33,13 @@ import {
   masterFacts,
   nodeFacts,
 } from "../../providers/openshift/master/facts.ts";
-import { type Settings, declaredHosts, checkSettings } from "../../providers/settings.ts";
+import { type Settings, checkSettings, declaredHosts } from "../../providers/settings.ts";
 
 /** What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is none. */
 export type Given = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
 
 const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
-/** A probe's output, in the very form of `parts.ts`. */
+/** A probe's output, in the very form of `framed-answers.ts`. */
 export const probed = (parts: Readonly<Record<string, Given>>): string =>
   framed(Object.entries(parts).map(([name, given]) => frameOf(name, given)));
 function frameOf(name: string, given: Given): Buffer {
@@ -107,8 +107,8 @@ export function changeWithout(count: number, leaving: readonly number[], acknowl
         .filter((n) => leaving.includes(n) !== stays)
         .map((n) => [master(n), masterAddress(n)]),
     );
-  const survivors = pick(true);
-  const settings: Settings = checkSettings(settingsWith(survivors, acknowledge));
+  const staying = pick(true);
+  const settings: Settings = checkSettings(settingsWith(staying, acknowledge));
   return {
     stays: declaredHosts(settings),
     leaves: asMasters(pick(false)),
@@ -132,7 +132,7 @@ A0gAMEUCIQCwH3tTRrkCP6nvR0pdyC91bYyo/jVL/NLAXrBJxgyHCQIgV7GKZG2+
 6uQsIG6TEhdch3dBzbC4UURt/i6MOGuQ7i4=
 -----END CERTIFICATE-----`;
 
-/** What every master's API shows: of the names that it is valid for those that all of them share. It ends as the other one does. */
+/** The certificate of every master's API, with the names that they share; it expires with the other one. */
 const apiCertificateText = `-----BEGIN CERTIFICATE-----
 MIIBTTCB9KADAgECAgECMAoGCCqGSM49BAMCMA0xCzAJBgNVBAMMAmNhMB4XDTIz
 MTEwMTAwMDAwMFoXDTI1MTExNDIyMTMyMFowFTETMBEGA1UEAwwKMTcyLjMwLjAu
@@ -571,10 +571,10 @@ function written(world: World, host: string, edit: FileReplacement): World {
     }));
   if (host in world.balancers)
     return withBalancer(world, host, ({ config }) => ({
-      config: new HaproxyConfig(config.files.map((one) => (one.path === file.path ? file : one))),
+      config: new HaproxyConfig(config.files.map((candidate) => (candidate.path === file.path ? file : candidate))),
     }));
   return withMaster(world, host, (facts) => {
-    const key = (Object.keys(facts.files) as FileKey[]).find((one) => facts.files[one]?.path === file.path);
+    const key = (Object.keys(facts.files) as FileKey[]).find((key) => facts.files[key]?.path === file.path);
     if (key === undefined) throw new Error(`${host} has no ${file.path}`);
     if (facts.files[key]?.text !== edit.before.text) throw new Error(`${host}: ${file.path} is not what was planned`);
     return {
@@ -598,7 +598,7 @@ function rewritten(world: World, { before, after: text }: FileReplacement): Worl
 const led = (world: World, leaderId: string): World =>
   withEtcd(world, ({ status }) => ({ status: status && { ...status, leaderId } }));
 
-/** What the hosts show once the step is done, and nothing behind it. */
+/** The world once this step, and no later one, is done. */
 export function worldAfter(world: World, step: Step): World {
   switch (step.do) {
     case "backup":
@@ -611,7 +611,7 @@ export function worldAfter(world: World, step: Step): World {
       const path = step.authority === "etcd" ? "/etc/etcd/ca/serial" : "/etc/origin/master/ca.serial.txt";
       return withMaster(world, step.host, ({ authority }) => ({
         authority: [
-          ...authority.filter((one) => one.path !== path),
+          ...authority.filter((authority) => authority.path !== path),
           authorityFactsAt(path, step.serial, { digest: step.digest }),
         ],
       }));
@@ -626,7 +626,7 @@ export function worldAfter(world: World, step: Step): World {
         const servers = serverEntries(config);
         return {
           unloaded: false,
-          ...(stats && { stats: stats.filter((row) => servers.some((one) => one.server === row.server)) }),
+          ...(stats && { stats: stats.filter((row) => servers.some((entry) => entry.server === row.server)) }),
         };
       });
     }
@@ -639,13 +639,13 @@ export function worldAfter(world: World, step: Step): World {
       }));
     case "cordon":
       return withCluster(world, ({ nodes }) => ({
-        nodes: nodes.map((one) => (one.name === step.node ? { ...one, unschedulable: true } : one)),
+        nodes: nodes.map((node) => (node.name === step.node ? { ...node, unschedulable: true } : node)),
       }));
     case "delete-finished":
       return withCluster(world, ({ pods }) => ({
         pods: {
           ...pods,
-          [step.node]: (pods[step.node] ?? []).filter(({ uid }) => !step.pods.some((one) => one.uid === uid)),
+          [step.node]: (pods[step.node] ?? []).filter(({ uid }) => !step.pods.some((pod) => pod.uid === uid)),
         },
       }));
     case "drain":
@@ -666,7 +666,10 @@ export function worldAfter(world: World, step: Step): World {
       const gone = Object.keys(world.hosts).indexOf(step.host);
       return step.port === 8443
         ? withCluster(off, ({ endpoints }) => ({
-            endpoints: { ...endpoints, addresses: endpoints.addresses.filter((one) => one !== masterAddress(gone)) },
+            endpoints: {
+              ...endpoints,
+              addresses: endpoints.addresses.filter((address) => address !== masterAddress(gone)),
+            },
           }))
         : off;
     }
@@ -688,8 +691,8 @@ export function worldAfter(world: World, step: Step): World {
       return withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== step.member) }));
     case "restart-master":
       return withMaster(world, step.host, ({ listeners }) => ({
-        listeners: listeners.map((one) =>
-          one.port === 8443 || one.port === 443 ? { ...one, since: probedAt + 60 } : one,
+        listeners: listeners.map((listener) =>
+          listener.port === 8443 || listener.port === 443 ? { ...listener, since: probedAt + 60 } : listener,
         ),
       }));
     case "restart-flannel": {
@@ -705,7 +708,7 @@ export function worldAfter(world: World, step: Step): World {
         nodeService: nodeService && { ...nodeService, active: false, enabled: false },
       }));
     case "delete-node":
-      return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((one) => one.name !== step.node) }));
+      return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((node) => node.name !== step.node) }));
     case "commit-inventory":
       return world;
     case "move-host-vars": {

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
+import { nothingLearnt } from "../../providers/change/learnt.ts";
 import { proveCluster } from "../../providers/cluster-proof/apply.ts";
 import { planProof } from "../../providers/cluster-proof/plan.ts";
-import { nothingLearnt } from "../../providers/change/learnt.ts";
 import { withFirstSeen } from "../../providers/openshift/cluster/before.ts";
 import { withPlayedClock } from "../change/played-clock.ts";
 import { type Given, changeWithout, healthyWorld, master, probed, removalPlanOf, startedAt } from "../change/world.ts";
@@ -38,7 +38,7 @@ class Cluster {
       ask: () => {
         this.asked.push(name);
         const stdout = probed({
-          nodes: [this.names.map((one) => this.node(one)).join(""), 0],
+          nodes: [this.names.map((name) => this.node(name)).join(""), 0],
           beats: ['error: the server doesn\'t have a resource type "leases"\n', 1],
           pending: [this.pending, 0],
           leaders: [

@@ -37,12 +37,12 @@ export async function inBrowser(
   const ended = new Promise<void>((resolve) => child.once("close", () => resolve()));
   try {
     const address = await new Promise<string>((resolve, reject) => {
-      let said = "";
+      let output = "";
       child.stderr.setEncoding("utf8").on("data", (part: string) => {
-        const [, found] = /DevTools listening on (ws:\S+)/.exec((said += part)) ?? [];
+        const [, found] = /DevTools listening on (ws:\S+)/.exec((output += part)) ?? [];
         if (found !== undefined) resolve(found);
       });
-      child.once("error", reject).once("close", () => reject(new Error(`chromium has ended:\n${said.slice(-2000)}`)));
+      child.once("error", reject).once("close", () => reject(new Error(`chromium has ended:\n${output.slice(-2000)}`)));
     });
     const page = await connected(address);
     await page.send("Emulation.setDeviceMetricsOverride", { width, height: 800, deviceScaleFactor: 1, mobile: true });

@@ -1,8 +1,8 @@
 /** The pages as a real browser shows them: on a phone, on paper, and to a screen reader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planDocument } from "../../providers/pages/document.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
+import { planDocument } from "../../providers/pages/document.ts";
 import { mastersOf, removalPlanOf } from "../change/world.ts";
 import { onlyWithAll } from "../lab/stack.ts";
 import { planOf } from "../pages/plan.ts";
@@ -31,7 +31,8 @@ test("a plan fits a phone, loads nothing, is whole on paper, and can be read alo
       "[...document.querySelectorAll('pre')].filter((one) => !one.checkVisibility({ contentVisibilityAuto: true })).length";
     assert.ok((await page.ask<number>(folded)) > 10);
     const { nodes } = await page.send<{ nodes: readonly Named[] }>("Accessibility.getFullAXTree");
-    const named = (role: string) => nodes.filter((one) => one.role.value === role).map((one) => one.name?.value);
+    const named = (role: string) =>
+      nodes.filter((entry) => entry.role.value === role).map((entry) => entry.name?.value);
     assert.deepEqual(named("heading").slice(0, 3), [
       "Retire master-3.example.com (192.168.55.21)",
       "Steps, in this order",

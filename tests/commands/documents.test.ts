@@ -180,7 +180,7 @@ describe("the doctor", () => {
     assert.equal(
       diagnosisText(three)
         .split("\n")
-        .filter((one) => one === line).length,
+        .filter((candidate) => candidate === line).length,
       1,
     );
     assert.ok(diagnosisHtml(three).includes(`<pre>${line}</pre>`));

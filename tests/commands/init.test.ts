@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
+import { configText, yamlScalar } from "../../commands/init/files.ts";
+import { type AskedHost, clusterAddress, hostsOfInventory, logInDifferences } from "../../commands/init/hosts.ts";
+import { migratedState } from "../../commands/migrate.ts";
 import { shim } from "../../providers/dynamic.ts";
 import type { ClusterNode } from "../../providers/openshift/cluster/facts.ts";
 import { readInventories } from "../../providers/openshift/inventory/files.ts";
 import { type HaproxySettings, checkSettings } from "../../providers/settings.ts";
-import { configText, yamlScalar } from "../../commands/init/files.ts";
-import { type AskedHost, clusterAddress, hostsOfInventory, logInDifferences } from "../../commands/init/hosts.ts";
-import { migratedState } from "../../commands/migrate.ts";
 
 const sampleInventory = `[masters]
 m0.example.com ansible_host=10.99.0.8
@@ -70,18 +70,18 @@ ansible_become=true
 });
 
 it("the configuration is read as it was meant, odd names and all", () => {
-  const one = (name: string, address: string, ssh = address) => ({ name, address, ssh });
+  const single = (name: string, address: string, ssh = address) => ({ name, address, ssh });
   const text = configText({
     inventory: "/srv/my hosts",
     ssh: ["user: ops", "become: true", `privateKeyPath: ${yamlScalar("/root/.ssh/id ed25519")} # a guess`],
     hosts: {
       masters: [
-        one("m0.example.com", "192.168.55.8", "10.99.0.8"),
-        { ...one("1", "fd00::1"), guess: "could\nnot # be asked" },
+        single("m0.example.com", "192.168.55.8", "10.99.0.8"),
+        { ...single("1", "fd00::1"), guess: "could\nnot # be asked" },
       ],
-      etcd: [one("etcd-1", "192.168.55.41")],
-      loadBalancers: [{ ...one("lb", "192.168.55.5"), logIn: { user: "no", port: 2222, become: false } }],
-      nodes: [one("no", "192.168.55.31")],
+      etcd: [single("etcd-1", "192.168.55.41")],
+      loadBalancers: [{ ...single("lb", "192.168.55.5"), logIn: { user: "no", port: 2222, become: false } }],
+      nodes: [single("no", "192.168.55.31")],
     },
   });
   const { config } = parse(text) as { config: Record<string, unknown> };

@@ -4,12 +4,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { refusalUnlessApproved, planVariable } from "../../providers/lifecycle/approval.ts";
-import { planDocument } from "../../providers/pages/document.ts";
-import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { readApprovedOption, upApproved } from "../../commands/approved.ts";
 import { doctorOptions as doctorOrder } from "../../commands/doctor.ts";
 import { planOptions } from "../../commands/plan.ts";
+import { planVariable, refusalUnlessApproved } from "../../providers/lifecycle/approval.ts";
+import { planDocument } from "../../providers/pages/document.ts";
+import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { mastersOf, removalPlanOf } from "../change/world.ts";
 import { planOf } from "../pages/plan.ts";
 
@@ -47,8 +47,8 @@ test("a preview that comes to another plan is refused, and what differs is told"
   };
   const [approved, other] = [of([]), of(["authority-lost"])];
   writeFileSync(file, JSON.stringify(approved));
-  const told: string[] = [];
-  t.mock.method(console, "error", (text: string) => told.push(text));
+  const messages: string[] = [];
+  t.mock.method(console, "error", (text: string) => messages.push(text));
   let used = "";
   const code = await upApproved(file, (environment) => {
     assert.equal(environment[approvedVariable], approved.plan);
@@ -63,6 +63,6 @@ test("a preview that comes to another plan is refused, and what differs is told"
     return Promise.resolve(255);
   });
   assert.equal(code, 255);
-  assert.deepEqual(told, ["Against the approved plan:\n  new: the acknowledged risk authority-lost"]);
+  assert.deepEqual(messages, ["Against the approved plan:\n  new: the acknowledged risk authority-lost"]);
   assert.ok(!existsSync(used) && readFileSync(file, "utf8") !== "");
 });

@@ -7,10 +7,10 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { getMonitor } from "@pulumi/pulumi/runtime/settings.js";
-import { ControlPlane, type ControlPlaneSettings } from "../../components/control-plane.ts";
+import { type ControlPlaneSettings, ControlPlane } from "../../components/control-plane.ts";
 import { poolCommand } from "../../components/pool-command.ts";
 import { resourceChain as providers } from "../../providers/chain.ts";
-import { settingsWith, mastersOf } from "../change/world.ts";
+import { mastersOf, settingsWith } from "../change/world.ts";
 
 const token = "hunter2-the-token";
 const f5 = { kind: "command", set: "./f5.sh set", verify: "./f5.sh verify", environment: { F5_TOKEN: token } };
@@ -109,9 +109,9 @@ describe("a stack with load balancers of kind: command", () => {
   let made: Registered[];
   let plane: ControlPlane;
   const the = (name: string): Registered => {
-    const one = made.find((resource) => resource.name === name);
-    assert.ok(one, `no resource ${name} among ${made.map(({ name }) => name).join(", ")}`);
-    return one;
+    const resource = made.find((resource) => resource.name === name);
+    assert.ok(resource, `no resource ${name} among ${made.map(({ name }) => name).join(", ")}`);
+    return resource;
   };
   const environmentOf = (name: string) => the(name).inputs["environment"] as Record<string, unknown>;
 

@@ -221,7 +221,7 @@ describe("f5.sh", () => {
   });
 
   it("a pool without servers, an IPv6 address, and no pool at all are refused", async () => {
-    for (const [pool, said] of [
+    for (const [pool, expected] of [
       [wanted(), /refusing to empty the pool/],
       [poolEnvironment("lb", { a: "[fd00::1]:8443" }), /IPv4 addresses only/],
       [{}, /OPENSHIFT_MASTERS_POOL/],
@@ -229,7 +229,7 @@ describe("f5.sh", () => {
     ] as const) {
       const ran = await runPoolCommand(both("f5.sh"), { ...f5(), ...pool });
       assert.notEqual(ran.code, 0);
-      assert.match(ran.output, said);
+      assert.match(ran.output, expected);
     }
     assert.deepEqual(changes, []);
   });

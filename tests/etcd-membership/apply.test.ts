@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change } from "../../providers/change/world.ts";
 import { failureInNoTime, withPlayedClock } from "../change/played-clock.ts";
-import { memberIdOf, master, removalPlanOf } from "../change/world.ts";
+import { master, memberIdOf, removalPlanOf } from "../change/world.ts";
 import { PlayedEtcd } from "./played-etcd.ts";
 
 const versions = ["3.2.32", "3.4.27"] as const;
@@ -19,7 +19,7 @@ const purging = (change: Change): Change => ({
   settings: { ...change.settings, etcd: { hosts: {}, purge: true } },
 });
 /** How often somebody was told that. */
-const times = (etcd: PlayedEtcd, what: string) => etcd.told.filter((one) => one.endsWith(`: ${what}`)).length;
+const times = (etcd: PlayedEtcd, what: string) => etcd.told.filter((message) => message.endsWith(`: ${what}`)).length;
 
 /** Everything that was wanted is so. */
 function assertRemoved(etcd: PlayedEtcd, count: number, leaving: readonly number[]): void {
@@ -55,7 +55,7 @@ for (const version of versions)
       await finishesInNoTime(() => etcd.up());
       const first = version === "3.2.32" ? off : move;
       assert.deepEqual(
-        etcd.told.map((one) => one.slice(one.indexOf(": ") + 2)),
+        etcd.told.map((message) => message.slice(message.indexOf(": ") + 2)),
         version === "3.2.32" ? [first, removalTask(3)] : [first, removalTask(3), off],
       );
       assert.equal(ledAt, 0);
@@ -192,8 +192,11 @@ for (const version of versions)
       const begun = Date.now();
       etcd.before = (what) =>
         what === removalTask(3) ? { code: 1, stdout: "Error:  etcdserver: unhealthy cluster\n" } : undefined;
-      const told = await failureInNoTime(() => etcd.up());
-      assert.match(told, /^etcd member ed4f0efd277d7599 removed: not so after \d+ s; last seen: .*unhealthy cluster/);
+      const message = await failureInNoTime(() => etcd.up());
+      assert.match(
+        message,
+        /^etcd member ed4f0efd277d7599 removed: not so after \d+ s; last seen: .*unhealthy cluster/,
+      );
       assert.ok(Date.now() - begun < 130_000);
       assert.deepEqual(etcd.removed, []);
     });
@@ -348,7 +351,7 @@ for (const version of versions)
         assert.deepEqual(etcd.removed, [memberIdOf(4), memberIdOf(3)]);
         assert.deepEqual(etcd.members, [0, 1, 2]);
         assert.equal(
-          etcd.told.some((one) => one.startsWith(master(4))),
+          etcd.told.some((message) => message.startsWith(master(4))),
           !away,
         );
       }
@@ -357,7 +360,7 @@ for (const version of versions)
     it("data is set aside when that is configured, and never while a survivor still lists the member", async () => {
       const change = purging(removalPlanOf(4, [3]).change);
       const etcd = new PlayedEtcd(version, 4, change);
-      const step = etcd.plan().find((one) => one.do === "set-aside-data") ?? assert.fail();
+      const step = etcd.plan().find((step) => step.do === "set-aside-data") ?? assert.fail();
       assert.match(
         await failureInNoTime(() => etcd.up([step])),
         /stays: master-0\.example\.com still lists its member ed4f/,
@@ -376,7 +379,7 @@ describe("where etcd 3.2 leads and too few others are left, it is not stopped fi
     assert.match(etcd.plan()[0]?.title ?? "", /^remove etcd member .*, which ends its leadership; judged anew/);
     await finishesInNoTime(() => etcd.up());
     assert.deepEqual(
-      etcd.told.filter((one) => !one.endsWith(move)),
+      etcd.told.filter((message) => !message.endsWith(move)),
       [`${master(0)}: ${removalTask(1)}`, `${master(1)}: ${off}`],
     );
     assertRemoved(etcd, 2, [1]);

@@ -7,11 +7,11 @@ import type { EndpointHash } from "../../providers/openshift/etcd/answers.ts";
 import type { MemberSurvey, SurveyedMember } from "../../providers/openshift/etcd/member-survey.ts";
 import { refusalTexts } from "../../providers/text/refusal.ts";
 import {
-  masterAddress,
   changeWithout,
-  memberIdOf,
   master,
+  masterAddress,
   mastersOf,
+  memberIdOf,
   probedAt,
   removalPlanOf,
   unreachable,
@@ -40,27 +40,27 @@ function surveyedMember(
   const url = `https://${masterAddress(n)}:2379`;
   if (dead !== "") return { id: memberIdOf(n), url, status: undefined, hash: undefined, seen: dead };
   const base = { endpoint: url, memberId: memberIdOf(n), revision };
-  const told: EndpointHash = { ...base, hash, compactRevision: compacted };
+  const hashed: EndpointHash = { ...base, hash, compactRevision: compacted };
   const none = "hash" in more && more.hash === undefined;
   return {
     id: memberIdOf(n),
     url,
     status: { ...base, clusterId: "1", leaderId: memberIdOf(0), raftIndex: "1", version, dbSize: 1, errors: [] },
-    hash: hash === "none" ? "none" : none ? undefined : told,
+    hash: hash === "none" ? "none" : none ? undefined : hashed,
     seen: "",
   };
 }
 const failedHash = (n: number, seen: string): SurveyedMember => ({ ...surveyedMember(n, {}), hash: undefined, seen });
 /** The healthy world with a round in which all say the same but these. */
-const withSurvey = (over: Record<number, SurveyedMember> = {}, so: World = world): World => {
+const withSurvey = (over: Record<number, SurveyedMember> = {}, state: World = world): World => {
   const members = Object.fromEntries([0, 1, 2, 3].map((n) => [master(n), over[n] ?? surveyedMember(n, {})]));
   const survey: MemberSurvey = { through: master(0), looks: 3, revision: "900", members };
-  return { ...so, survey };
+  return { ...state, survey };
 };
-const withCertificateEnd = (seconds: number, file: string, n: number, so: World = world): World =>
-  withMaster(so, master(n), ({ certificates }) => ({
-    certificates: certificates.map((one) =>
-      one.path === `/etc/etcd/${file}.crt` ? { ...one, ends: probedAt + seconds } : one,
+const withCertificateEnd = (seconds: number, file: string, n: number, state: World = world): World =>
+  withMaster(state, master(n), ({ certificates }) => ({
+    certificates: certificates.map((certificate) =>
+      certificate.path === `/etc/etcd/${file}.crt` ? { ...certificate, ends: probedAt + seconds } : certificate,
     ),
   }));
 const day = 86_400;
@@ -196,7 +196,9 @@ const cases: [what: string, so: World, refusals: RegExp[], passing: RegExp[], no
   [
     "certificates that are not there, or not understood",
     withMaster(world, master(1), ({ certificates }) => ({
-      certificates: certificates.slice(0, 2).map((one, n) => (n === 0 ? { ...one, ends: undefined } : one)),
+      certificates: certificates
+        .slice(0, 2)
+        .map((certificate, n) => (n === 0 ? { ...certificate, ends: undefined } : certificate)),
     })),
     [],
     [],
@@ -213,17 +215,20 @@ const cases: [what: string, so: World, refusals: RegExp[], passing: RegExp[], no
   ],
 ];
 describe("etcd's health", () => {
-  for (const [what, so, refusals, passing, notes] of cases)
+  for (const [what, state, refusals, passing, notes] of cases)
     it(what, () => {
-      const found = inTexts(etcdHealth(so, change, undefined));
+      const found = inTexts(etcdHealth(state, change, undefined));
       assertSentences(found.refusals, refusals);
       assertSentences(found.passing, passing);
       assertSentences(found.notes, notes);
       // every reason of it is one not to remove a member now, and Preflight tells each once
-      assertSentences(refusalTexts(provedRefusals(etcdRefusals(so, change))), [...refusals, ...passing]);
-      const judged = judge(so, change, mastersOf(4));
-      for (const one of [...(found.refusals ?? []), ...(found.passing ?? []), ...(found.notes ?? [])])
-        assert.equal([...judged.refusals, ...judged.passing, ...judged.notes].filter((each) => each === one).length, 1);
+      assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), [...refusals, ...passing]);
+      const judged = judge(state, change, mastersOf(4));
+      for (const message of [...(found.refusals ?? []), ...(found.passing ?? []), ...(found.notes ?? [])])
+        assert.equal(
+          [...judged.refusals, ...judged.passing, ...judged.notes].filter((each) => each === message).length,
+          1,
+        );
     });
 
   const sick = withSurvey(
@@ -238,12 +243,12 @@ describe("etcd's health", () => {
       change,
     ],
   ];
-  for (const [what, so, of] of idle)
+  for (const [what, state, of] of idle)
     it(`${what}: nothing is refused, and the certificate is told`, () => {
-      const found = inTexts(etcdHealth(so, of, undefined));
+      const found = inTexts(etcdHealth(state, of, undefined));
       assert.deepEqual([found.refusals ?? [], found.passing ?? []], [[], []]);
       assertSentences(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
-      assert.deepEqual(etcdRefusals(so, of), []);
+      assert.deepEqual(etcdRefusals(state, of), []);
     });
 });
 
@@ -274,28 +279,28 @@ describe("every reason not to remove a member now", () => {
     [
       "a learner that stays",
       withEtcd(world, ({ members }) => ({
-        members: members.map((one) => (one.id === memberIdOf(2) ? { ...one, learner: true } : one)),
+        members: members.map((member) => (member.id === memberIdOf(2) ? { ...member, learner: true } : member)),
       })),
       [/survivor master-2.* is a learner/, /`below-three-masters`/, /`even-members`/],
     ],
     [
       "two members fit one host",
       withEtcd(world, ({ members }) => ({
-        members: members.map((one) =>
-          one.id === memberIdOf(2) ? { ...one, peerURLs: ["https://192.168.55.12:2380"] } : one,
+        members: members.map((member) =>
+          member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
         ),
       })),
       [/^refusing to choose: 2 etcd members fit master-1/],
     ],
   ];
-  for (const [what, so, sentences] of reasons)
-    it(what, () => assertSentences(refusalTexts(provedRefusals(etcdRefusals(so, change))), sentences));
+  for (const [what, state, sentences] of reasons)
+    it(what, () => assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), sentences));
   it("a plan that is out of order by now", () => {
     const { world: five, change: two } = removalPlanOf(6, [4, 5], both);
-    const so = withEtcd(five, { healthy: false }, master(5));
+    const state = withEtcd(five, { healthy: false }, master(5));
     const three = changeWithout(6, [3, 4, 5], both);
-    assert.deepEqual(etcdRefusals(so, two, [master(4), master(5)]), []);
-    assert.deepEqual(etcdRefusals(so, three, [master(5)]), []);
+    assert.deepEqual(etcdRefusals(state, two, [master(4), master(5)]), []);
+    assert.deepEqual(etcdRefusals(state, three, [master(5)]), []);
     const weak = withEtcd(removalPlanOf(5, [3, 4]).world, { healthy: false }, master(4));
     assertSentences(refusalTexts(provedRefusals(etcdRefusals(weak, changeWithout(5, [3, 4]), [master(3)]))), [
       /^refusing to remove master-3\.example\.com from etcd before master-4\.example\.com: 3 of 4 members healthy would tolerate no failure/,

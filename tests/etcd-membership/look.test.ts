@@ -5,27 +5,27 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import type { Session } from "../../providers/lifecycle/session.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { surveyMembers, surveyThrough } from "../../providers/etcd-membership/look.ts";
+import type { Session } from "../../providers/lifecycle/session.ts";
 import { parseEndpointStatus } from "../../providers/openshift/etcd/answers.ts";
 import {
   type MemberAddress,
   type MemberSurvey,
   compactionsOf,
   differingData,
-  isSurvey,
   isSettled,
+  isSurvey,
   revisionOf,
 } from "../../providers/openshift/etcd/member-survey.ts";
 import type { ScriptRunner } from "../../providers/remote/host/host.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import {
   type Given,
-  masterAddress,
   changeWithout,
-  memberIdOf,
   master,
+  masterAddress,
+  memberIdOf,
   probed,
   removalPlanOf,
   withEtcd,
@@ -42,7 +42,8 @@ const asked: Record<string, MemberAddress> = {};
 const host = {
   name: "master-0",
   address: "10.0.0.10",
-  ask: ((script, o) => thisMachine.ask(`PATH=${folder}/bin:$PATH\n${script}`, o)) satisfies ScriptRunner["ask"],
+  ask: ((script, options) =>
+    thisMachine.ask(`PATH=${folder}/bin:$PATH\n${script}`, options)) satisfies ScriptRunner["ask"],
 };
 const look = (members = asked): Promise<MemberSurvey> => surveyThrough(host, members, 0.05);
 const putKeys = (n: number, ...pairs: [string, string][]) => pairs.forEach((pair) => etcds[n]?.ctl(3, "put", ...pair));
@@ -211,7 +212,7 @@ describe("the part of the world", () => {
           [...script.matchAll(/^say (\w+):(\d) at https:\/\/([\d.]+):2379/gm)].flatMap(
             ([, what, n, address]): [string, Given][] => {
               if (`${what}:${n}` === without) return [];
-              const at = [0, 1, 2, 3].find((one) => masterAddress(one) === address) ?? 0;
+              const at = [0, 1, 2, 3].find((index) => masterAddress(index) === address) ?? 0;
               const header = `"header":{"member_id":${BigInt(`0x${memberIdOf(at)}`)},"revision":7}`;
               const json =
                 what === "status"
@@ -239,11 +240,11 @@ describe("the part of the world", () => {
   const second = master(1);
   const through = async (
     answers: Record<string, (script: string) => string>,
-    so: World = world,
+    state: World = world,
     of: Change = change,
   ) => {
     const { session, scripts } = sessionOf(answers);
-    const { survey } = await surveyMembers(session, so, of);
+    const { survey } = await surveyMembers(session, state, of);
     return { survey, scripts };
   };
   const whole = say(5);
@@ -290,9 +291,9 @@ describe("the part of the world", () => {
     ["the member is gone already", withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })), change],
     ["nobody could say who is a member", withEtcd(world, { healthy: false }), change],
   ];
-  for (const [what, so, of] of idle)
+  for (const [what, state, of] of idle)
     it(`${what}: nobody is asked`, async () => {
-      const { survey, scripts } = await through({ [first]: whole }, so, of);
+      const { survey, scripts } = await through({ [first]: whole }, state, of);
       assert.deepEqual([survey, scripts], [undefined, []]);
     });
 });

@@ -5,14 +5,14 @@ import type { Step } from "../../providers/change/step.ts";
 import type { World } from "../../providers/change/world.ts";
 import { hasMoveLeader, planMembership } from "../../providers/etcd-membership/plan.ts";
 import {
-  worldAfter,
   healthyWorld,
-  memberIdOf,
   master,
+  memberIdOf,
   removalPlanOf,
   unreachable,
   withEtcd,
   withMaster,
+  worldAfter,
 } from "../change/world.ts";
 
 const brief = (step: Step): string => {
@@ -41,8 +41,8 @@ const stopped = (n: number) => (world: World) =>
   });
 const unstarted = (n: number) => (world: World) =>
   withEtcd(stopped(n)(world), ({ members }) => ({
-    members: members.map((one) =>
-      one.id === memberIdOf(n) ? { ...one, name: "", clientURLs: [], started: false } : one,
+    members: members.map((member) =>
+      member.id === memberIdOf(n) ? { ...member, name: "", clientURLs: [], started: false } : member,
     ),
   }));
 const noData = (n: number) => (world: World) => withMaster(world, master(n), { etcdData: false });
@@ -212,7 +212,10 @@ describe("steps before the survivors' files", () => {
   for (const { what, count, leaving, leader = 0, so = [], purge = false, steps } of cases)
     it(`${count}→${count - leaving.length}: ${what}`, () => {
       const { change } = removalPlanOf(count, leaving, all);
-      const world = so.reduce((seen, one) => one(seen), healthyWorld(count, Object.keys(change.leaves), leader));
+      const world = so.reduce(
+        (seen, current) => current(seen),
+        healthyWorld(count, Object.keys(change.leaves), leader),
+      );
       const settings = { ...change.settings, etcd: { hosts: {}, purge } };
       const planned = planMembership(world, { ...change, settings });
       const files = planned.filter((step) => step.do === "edit");
@@ -228,10 +231,10 @@ describe("steps before the survivors' files", () => {
 });
 
 describe("what the titles say", () => {
-  const title = (so: (world: World) => World, count = 4) => {
+  const title = (title: (world: World) => World, count = 4) => {
     const last = count - 1;
     const { change } = removalPlanOf(count, [last], all);
-    const [first, second] = planMembership(so(healthyWorld(count, Object.keys(change.leaves), last)), change);
+    const [first, second] = planMembership(title(healthyWorld(count, Object.keys(change.leaves), last)), change);
     return [first?.title ?? "", second?.title ?? ""];
   };
   it("3.2 leads: its pod is stopped, why, and until when", () =>

@@ -96,7 +96,7 @@ export class PlayedEtcd {
   }
   /** A member goes by a command of anybody. */
   remove(n: number): void {
-    this.members = this.members.filter((one) => one !== n);
+    this.members = this.members.filter((index) => index !== n);
     this.elect();
   }
 
@@ -178,7 +178,7 @@ export class PlayedEtcd {
   }
   #does(n: number, script: string, what: string): EtcdctlAnswer {
     const [, command, id = ""] = /e3 (member remove|move-leader) ([0-9a-f]+)$/.exec(script) ?? [];
-    const at = this.hosts.findIndex((_, one) => memberIdOf(one) === id);
+    const at = this.hosts.findIndex((_, index) => memberIdOf(index) === id);
     if (command === "member remove") {
       if (!this.members.includes(at)) return wrong("etcdserver: member not found");
       this.removed.push(id);
@@ -215,8 +215,8 @@ export class PlayedEtcd {
       permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
       look: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
       host: (name: string, address: string) => {
-        const run = (script: string, o: CommandOptions) =>
-          Promise.resolve().then(() => ({ stderr: "", took: 1, ...this.run(name, script, o) }));
+        const run = (script: string, options: CommandOptions) =>
+          Promise.resolve().then(() => ({ stderr: "", took: 1, ...this.run(name, script, options) }));
         return { name, address, ask: run, run };
       },
     };
@@ -228,7 +228,7 @@ export class PlayedEtcd {
     };
   }
 
-  /** What is left to be done but the survivors' files. */
+  /** The steps that are left, without the edits of files on staying hosts. */
   plan = (): Step[] => planMembership(this.world, this.change).filter(({ do: does }) => does !== "edit");
 
   /** As EtcdMembership does it. */

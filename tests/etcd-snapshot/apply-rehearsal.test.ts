@@ -24,14 +24,14 @@ import { Readable } from "node:stream";
 import { type TestContext, after, afterEach, before, describe, test } from "node:test";
 import { oldEtcd } from "../../lab/etcd32.ts";
 import { LoopbackEtcd } from "../../lab/loopback-etcd.ts";
-import { rehearse, type RehearsalOptions } from "../../providers/etcd-snapshot/apply-rehearsal.ts";
+import { type RehearsalOptions, rehearse } from "../../providers/etcd-snapshot/apply-rehearsal.ts";
 import { rehearsalScript, scratchPrefix } from "../../providers/etcd-snapshot/rehearsal-script.ts";
 import { parseCount, parseSnapshotStatus } from "../../providers/openshift/etcd/answers.ts";
 import {
-  chooseEtcd,
-  parseEtcdBinaries,
-  etcdBinariesScript,
   type RehearsalPrograms,
+  chooseEtcd,
+  etcdBinariesScript,
+  parseEtcdBinaries,
 } from "../../providers/openshift/etcd/binaries.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { ScriptRunner } from "../../providers/remote/host/host.ts";
@@ -118,8 +118,8 @@ const rehearsalOptionsFor = (s: Snapshot, over: Partial<RehearsalOptions> = {}):
 /** This machine under another name, its scripts changed on the way. */
 const meddled = (change: (script: string) => string): ScriptRunner => ({
   name: "here",
-  ask: (script, o) => thisMachine.ask(change(script), o),
-  run: (script, o) => thisMachine.run(change(script), o),
+  ask: (script, options) => thisMachine.ask(change(script), options),
+  run: (script, options) => thisMachine.run(change(script), options),
 });
 /** A program in a folder of its own that nobody may run too. @param programs the folder of the real ones */
 function fake(name: string, text: string, programs = "/usr/bin"): string {
@@ -142,7 +142,10 @@ const orEmpty = (ask: () => string): string => {
     return "";
   }
 };
-/** Of this file, that is: another one may rehearse at the same time, in a folder of its own. One that cannot be looked at counts, unless it is just ending. */
+/**
+ * Only the processes of this test file count, since another may rehearse meanwhile. A process that cannot be inspected
+ * counts too, unless it is just ending.
+ */
 function isOurs({ pid }: { pid: number }): boolean {
   const of = (name: string) => orEmpty(() => readFileSync(`/proc/${pid}/${name}`, "latin1"));
   const where = `${of("environ")}${orEmpty(() => readlinkSync(`/proc/${pid}/cwd`))}`;
@@ -180,12 +183,12 @@ describe("a rehearsal", { skip }, () => {
 
   test("of a good snapshot: the live keys, not those that snapshot status counts", async (t) => {
     assert.notEqual(good.keys, good.total);
-    const said: string[] = [];
-    const { seconds, ...rest } = (await rehearse(rehearsalOptionsFor(good, { say: (text) => said.push(text) }))) as {
+    const lines: string[] = [];
+    const { seconds, ...rest } = (await rehearse(rehearsalOptionsFor(good, { say: (text) => lines.push(text) }))) as {
       seconds: number;
     };
     assert.deepEqual(rest, { rehearsed: true, where: "this machine", etcd: version, keys: 6, revision: good.revision });
-    assert.deepEqual(said, [`restoring the snapshot into a scratch etcd ${version} on this machine`]);
+    assert.deepEqual(lines, [`restoring the snapshot into a scratch etcd ${version} on this machine`]);
     assert.ok(seconds > 0 && seconds < 30);
     t.diagnostic(`${good.bytes.length} bytes in ${seconds} s`);
   });
@@ -374,8 +377,8 @@ describe("a rehearsal", { skip }, () => {
     first(fake("etcdctl", `${waits}; exec ${programs}/etcdctl "$@"`, programs));
     const priority = Math.min(19, getPriority() + 10);
     let log = "";
-    const run: ScriptRunner["run"] = async (script, o) => {
-      const result = await thisMachine.run(script.replace("clean() {", "$& cat served >&2;"), o);
+    const run: ScriptRunner["run"] = async (script, options) => {
+      const result = await thisMachine.run(script.replace("clean() {", "$& cat served >&2;"), options);
       log = result.stderr;
       return result;
     };
@@ -386,7 +389,7 @@ describe("a rehearsal", { skip }, () => {
       const [scratch, pid] = await untilFound(() => {
         const [name] = left();
         const [etcd] = processesWith("/etcd --name rehearsal").filter(
-          (one) => !/timeout|nice|setpriv|sh -c/.test(one.line) && isOurs(one),
+          (etcd) => !/timeout|nice|setpriv|sh -c/.test(etcd.line) && isOurs(etcd),
         );
         return name !== undefined && etcd && existsSync(join(scratches, name, "work/127.0.0.1:0"))
           ? ([join(scratches, name), etcd.pid] as const)
@@ -510,7 +513,7 @@ describe("a rehearsal", { skip }, () => {
     const on: ScriptRunner = {
       ...thisMachine,
       name: "here",
-      run: (s, o) => thisMachine.run(s, s.includes(scratchPrefix) ? { ...o, deadline: 2 } : o),
+      run: (s, options) => thisMachine.run(s, s.includes(scratchPrefix) ? { ...options, deadline: 2 } : options),
     };
     await assert.rejects(
       rehearse(rehearsalOptionsFor(good, { on })),

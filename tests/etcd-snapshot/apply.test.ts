@@ -16,10 +16,10 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { manifestPath } from "../../providers/archive/remote/local-archive.ts";
-import { takeSnapshot, type SnapshotOptions } from "../../providers/etcd-snapshot/apply.ts";
+import { type SnapshotOptions, takeSnapshot } from "../../providers/etcd-snapshot/apply.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
-import { hasEtcdPrograms, startEtcd, type Etcd } from "./etcd.ts";
+import { type Etcd, hasEtcdPrograms, startEtcd } from "./etcd.ts";
 
 const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install etcd-server etcd-client)";
 const folder = mkdtempSync(join(tmpdir(), "snapshot-"));
@@ -63,8 +63,8 @@ describe("a snapshot", { skip }, () => {
     return {
       name: "master-1.example.com",
       address: "192.0.2.1",
-      ask: (script, o) => thisMachine.ask(here(script), o),
-      run: (script, o) => thisMachine.run(here(script), o),
+      ask: (script, options) => thisMachine.ask(here(script), options),
+      run: (script, options) => thisMachine.run(here(script), options),
       hold: unused,
       stream: (script) => {
         const child = spawn("/bin/sh", ["-c", here(script)], { stdio: ["ignore", "pipe", "inherit"] });
@@ -96,14 +96,14 @@ describe("a snapshot", { skip }, () => {
   const compact = (times: number) => writeFileSync(compactions, "once\n".repeat(times));
 
   test("is counted live, restored on trial, and its manifest tells cluster, members and version", async () => {
-    const said: string[] = [];
-    const record = await takeSnapshot(host, order("good", { say: (text) => said.push(text) }));
+    const lines: string[] = [];
+    const record = await takeSnapshot(host, order("good", { say: (text) => lines.push(text) }));
     const { rehearsal } = record;
     assert.ok(rehearsal.rehearsed, JSON.stringify(rehearsal));
     assert.deepEqual([record.liveKeys, rehearsal.keys, rehearsal.revision], [8, 8, record.revision]);
     assert.notEqual(record.keys, record.liveKeys, "status counts something else");
     assert.match(
-      said.join("\n"),
+      lines.join("\n"),
       /master-1\.example\.com: restored on this machine by etcd \S+ in \S+ s: 8 keys at revision \d+, as in the live cluster/,
     );
     const manifest = JSON.parse(readFileSync(manifestPath(record.archive), "utf8")) as Record<string, unknown>;
@@ -116,19 +116,19 @@ describe("a snapshot", { skip }, () => {
   });
 
   test("without a rehearsal it says so, in the record, the manifest and aloud", async () => {
-    const said: string[] = [];
-    const record = await takeSnapshot(host, order("quiet", { rehearsal: "nowhere", say: (text) => said.push(text) }));
+    const lines: string[] = [];
+    const record = await takeSnapshot(host, order("quiet", { rehearsal: "nowhere", say: (text) => lines.push(text) }));
     assert.deepEqual(record.rehearsal, { rehearsed: false, why: "backup.rehearsal is false" });
     assert.match(readFileSync(manifestPath(record.archive), "utf8"), /"why":"backup\.rehearsal is false"/);
-    assert.match(said.join("\n"), /the restore is NOT rehearsed: backup\.rehearsal is false/);
+    assert.match(lines.join("\n"), /the restore is NOT rehearsed: backup\.rehearsal is false/);
   });
 
   test("whose revision was compacted before it was counted is taken again, once", async () => {
     compact(1);
-    const said: string[] = [];
-    const record = await takeSnapshot(host, order("again", { say: (text) => said.push(text) }));
+    const lines: string[] = [];
+    const record = await takeSnapshot(host, order("again", { say: (text) => lines.push(text) }));
     assert.equal(record.liveKeys, 8);
-    assert.match(said.join("\n"), /has compacted the snapshot's revision .*taking it again/);
+    assert.match(lines.join("\n"), /has compacted the snapshot's revision .*taking it again/);
     compact(2);
     await assert.rejects(
       takeSnapshot(host, order("never")),
@@ -142,7 +142,8 @@ describe("a snapshot", { skip }, () => {
     const lying = {
       ...thisMachine,
       name: "here",
-      run: (s: string, o: Parameters<RemoteHost["run"]>[1]) => thisMachine.run(s.replace(/"\$count"$/m, "7"), o),
+      run: (s: string, options: Parameters<RemoteHost["run"]>[1]) =>
+        thisMachine.run(s.replace(/"\$count"$/m, "7"), options),
     };
     await assert.rejects(
       takeSnapshot(host, order("wrong", { rehearsal: lying })),

@@ -95,7 +95,7 @@ class FlannelHosts {
       this.sent(name, what);
       this.busy.add(name);
       this.most = Math.max(this.most, this.busy.size);
-      this.mixed ||= this.busy.size > 1 && [...this.busy].some((one) => one in four);
+      this.mixed ||= this.busy.size > 1 && [...this.busy].some((name) => name in four);
       await new Promise((resolve) => setImmediate(resolve));
       this.busy.delete(name);
       if (this.silent.has(name)) throw new Error(`${what} on ${name} failed: no SSH connection; last lines:\n  | x`);
@@ -128,8 +128,8 @@ class FlannelHosts {
   }
   /** What `restartAloneScript` says; docker was restarted where `hurt` has the host. */
   #alone(name: string): string {
-    const units = (own: number, docker: number) =>
-      `Id=flanneld.service\nActiveState=active\nMainPID=${own}\n\nId=docker.service\nActiveState=active\nMainPID=${docker}\n`;
+    const units = (flannelStart: number, docker: number) =>
+      `Id=flanneld.service\nActiveState=active\nMainPID=${flannelStart}\n\nId=docker.service\nActiveState=active\nMainPID=${docker}\n`;
     return probed({ before: units(1, 7), restart: ["", 0], after: units(2, this.hurt.has(name) ? 8 : 7) });
   }
   #said(stdout: string) {
@@ -178,14 +178,14 @@ describe("flannel on many nodes", () => {
     assert.deepEqual(hosts.restarted.slice(3).toSorted(), Object.keys(hosts.nodes).toSorted());
     assert.deepEqual([hosts.most, hosts.mixed], [3, false]);
     assert.deepEqual([outs["pending"], outs["left"]], [[], {}]);
-    const told = linesOfFlannel.filter((line) => / hosts/.test(line));
-    assert.deepEqual(told.slice(0, 4), [
+    const messages = linesOfFlannel.filter((line) => / hosts/.test(line));
+    assert.deepEqual(messages.slice(0, 4), [
       "25 hosts, at most 3 at the same time …",
       "10 of 25 hosts",
       "20 of 25 hosts",
       "25 of 25 hosts",
     ]);
-    assert.match(told[4] ?? "", /^proved; commands: \d+ on 28 hosts; /);
+    assert.match(messages[4] ?? "", /^proved; commands: \d+ on 28 hosts; /);
     const { steps } = (outs["record"] as Record<string, { steps: { host: string }[] }>)[m3] ?? assert.fail();
     assert.equal(steps.length, 2 * 28);
   });
@@ -216,11 +216,11 @@ describe("flannel on many nodes", () => {
   it("the record is told of those that are left, and a record that has a gap stops the rest", async () => {
     const hosts = new FlannelHosts(30);
     hosts.failing.add(node(1));
-    const told: string[] = [];
-    hosts.record = toldRecord(told);
+    const messages: string[] = [];
+    hosts.record = toldRecord(messages);
     await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(
-      told.filter((line) => !line.includes("/")),
+      messages.filter((line) => !line.includes("/")),
       [`FlannelNetwork left ${node(1)}: restarting flanneld on ${node(1)} failed: exit 1`, "FlannelNetwork done"],
     );
     const full = new FlannelHosts(30);

@@ -7,8 +7,8 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { renderSteps } from "../../providers/change/show.ts";
 import { planFlannel } from "../../providers/flannel-network/plan.ts";
 import {
-  restartAloneCommand,
   judgeRestart,
+  restartAloneCommand,
   restartAloneScript,
 } from "../../providers/flannel-network/restart-script.ts";
 import { nodeFacts } from "../../providers/openshift/master/facts.ts";
@@ -98,8 +98,8 @@ esac`,
 });
 
 it("an answer that says nothing of docker is no proof", () => {
-  const own = (at: number) => `Id=flanneld.service\nActiveState=active\nActiveEnterTimestampMonotonic=${at}\n`;
-  const silent = probed({ before: own(1), restart: ["", 0], after: own(2) });
+  const flanneld = (at: number) => `Id=flanneld.service\nActiveState=active\nActiveEnterTimestampMonotonic=${at}\n`;
+  const silent = probed({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
   for (const answer of ["", silent])
     assert.match(judgeRestart(answer, [docker]).harm ?? "", /does not tell whether docker\.service ran on/);
 });

@@ -55,7 +55,7 @@ const leavesStepOpen = (phase: FaultPhase, kind: FaultKind): boolean =>
 const phases =
   process.env["OPENSHIFT_MASTERS_GRID"] === "kinds" ? (["in"] as const) : (["before", "in", "after"] as const);
 
-/** Those first after which the step is still to be done: one and the same step meets them one after the other. Each of the others may be its last. */
+/** Faults that leave the step undone come first, so that one step meets them all; any other may finish it. */
 export const stepFaults: readonly StepFault[] = phases
   .flatMap((phase) => faultKinds.filter((kind) => phasesOf(kind).includes(phase)).map((kind) => ({ phase, kind })))
   .toSorted((a, b) => rank(a) - rank(b));
@@ -70,7 +70,7 @@ function rank({ phase, kind }: StepFault): number {
 /** `kill-engine before EtcdMembership 1 (remove-member)`, as a run prints it. */
 export function faultPointIn(met: string): StepFault & { readonly step: string } {
   const [, kind, phase, resource = "", does = ""] = /^(\S+) (before|in|after) (\S+) \d+ \((.*)\)$/.exec(met) ?? [];
-  const known = faultKinds.find((one) => one === kind);
+  const known = faultKinds.find((candidate) => candidate === kind);
   if (known === undefined) throw new Error(`no fault is told by "${met}"`);
   return { kind: known, phase: phase as FaultPhase, step: `${resource}:${does}` };
 }
@@ -82,7 +82,7 @@ export class FaultSchedule {
   /** For the next run: the next fault of each step, kinds that it has not met before the others. */
   next(): string[] {
     return [...this.#left].flatMap(([step, left]) => {
-      const whole = (kind: FaultKind) => left.filter((one) => one.kind === kind).length === phasesOf(kind).length;
+      const whole = (kind: FaultKind) => left.filter((fault) => fault.kind === kind).length === phasesOf(kind).length;
       const next = left.find(({ kind }) => whole(kind)) ?? left[0];
       return next === undefined ? [] : [`${step}:${next.phase}:${next.kind}`];
     });
@@ -98,7 +98,7 @@ export class FaultSchedule {
     const left = this.#left.get(step) ?? [];
     this.#left.set(
       step,
-      left.filter((one) => one.phase !== phase || one.kind !== kind),
+      left.filter((fault) => fault.phase !== phase || fault.kind !== kind),
     );
   }
 

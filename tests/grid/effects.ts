@@ -16,16 +16,16 @@ const startsScript = `for d in /var/log/pods/kube-system_master-*/*/; do
   [ -z "$n" ] || echo "$(basename "$d") $((n + 1))"
 done`;
 
-export async function effectsOn(survivors: readonly string[]): Promise<ClusterEffects> {
+export async function effectsOn(staying: readonly string[]): Promise<ClusterEffects> {
   const starts: Record<string, number> = {};
-  for (const host of survivors) {
+  for (const host of staying) {
     const { output } = await runScriptOn(host, startsScript);
     const lines = output.trim().split("\n");
     if (!lines.some((line) => /^api \d+$/.test(line))) throw new Error(`${host} does not tell its starts: ${output}`);
     for (const [name = "", count] of lines.map((line) => line.split(" ")))
       starts[`${host} ${name}`] = (starts[`${host} ${name}`] ?? 0) + Number(count);
   }
-  return { ids: await memberIdsOn(survivors[0] ?? ""), starts };
+  return { ids: await memberIdsOn(staying[0] ?? ""), starts };
 }
 
 /**
@@ -62,7 +62,7 @@ export async function watchControllers(hosts: readonly string[]): Promise<{ stop
     hosts.map(async (host) => {
       const old = new Set(await logs(host, `touch ${watchMarker}; ${endedScript}`));
       const seen = logs(host, `while [ -e ${watchMarker} ]; do ${endedScript}; sleep 0.5; done | sort -u`);
-      return { host, count: async () => (await seen).filter((one) => !old.has(one)).length };
+      return { host, count: async () => (await seen).filter((message) => !old.has(message)).length };
     }),
   );
   return {

@@ -19,8 +19,8 @@ import { etcdOfApi } from "../lab/control-plane.ts";
 import { TestStack, askEtcdctl, eventually, makeLeader, runScriptOn } from "../lab/stack.ts";
 import { FaultSchedule, rareSteps, struckSteps } from "./blows.ts";
 import { duplicatesBetween, effectsOn, watchControllers, watchQuorum } from "./effects.ts";
-import { type MetFault, type WatchedRun, metFaultsIn } from "./observed.ts";
 import { type FaultRow, faultSummary, readFaultRecord, writeFaultRecord } from "./fault-record.ts";
+import { type MetFault, type WatchedRun, metFaultsIn } from "./observed.ts";
 
 const recordFile = join(import.meta.dirname, "faults.json");
 /** Minutes after which no more faults are asked for: what is left is told as not met. */
@@ -91,7 +91,7 @@ function judged(met: MetFault, next: WatchedRun | undefined): FaultRow {
   return { step, phase, kind, seen, converged, recovery: metFaultsIn(next)[0]?.at ?? next.took };
 }
 
-/** One decommission, struck until it is not stopped any more. @throws Error when runs without a fault fail twice in a row */
+/** Runs one retirement with faults until it finishes. @throws Error when runs without a fault fail twice in a row */
 async function struck(stack: TestStack): Promise<void> {
   let open: MetFault | undefined;
   let failures = 0;
@@ -112,14 +112,14 @@ async function struck(stack: TestStack): Promise<void> {
     }
     failures = 0;
     if (open !== undefined) rows.push(judged(open, run));
-    for (const one of met) schedule.met(one);
+    for (const fault of met) schedule.met(fault);
     open = undefined;
-    for (const one of met)
-      if (one.inRun === undefined) open = one;
-      else rows.push(judged(one, undefined));
+    for (const fault of met)
+      if (fault.inRun === undefined) open = fault;
+      else rows.push(judged(fault, undefined));
     const last = met.at(-1);
     console.log(
-      `${met.map((one) => `${one.kind} ${one.phase} ${one.step}`).join(", ") || "no fault"}: ${run.code}, ${run.took.toFixed(0)} s${last === undefined ? "" : `; ${last.seen}`}`,
+      `${met.map((fault) => `${fault.kind} ${fault.phase} ${fault.step}`).join(", ") || "no fault"}: ${run.code}, ${run.took.toFixed(0)} s${last === undefined ? "" : `; ${last.seen}`}`,
     );
     if (run.code === 0) return;
   }

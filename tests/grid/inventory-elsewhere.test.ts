@@ -59,8 +59,8 @@ test("a master that somebody lost comes back into both files, by the run with an
   await putFile(ini, without(iniText));
   await putFile(yaml, without(etcdText));
 
-  const told = await stack.refresh();
-  assert.match(told.output, /drift: .*02-hosts: put master-1\.example\.com back, which works and is declared/);
+  const run = await stack.refresh();
+  assert.match(run.output, /drift: .*02-hosts: put master-1\.example\.com back, which works and is declared/);
   stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
   const shown = await stack.preview();
   assert.equal(shown.code, 0, shown.output.slice(-4000));

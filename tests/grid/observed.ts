@@ -1,6 +1,6 @@
 /** What a run with faults shows: which were met, what was seen of each, and whether the run itself got over it. */
-import { type StepFault, faultPointIn } from "./blows.ts";
 import { faultPattern } from "../lab/stack.ts";
+import { type StepFault, faultPointIn } from "./blows.ts";
 
 /** A run of `up`, with the time of what it printed. */
 export interface WatchedRun {
@@ -65,18 +65,18 @@ const labelBefore = (text: string, type: string, number: string): string =>
  * @param after all that it printed since
  */
 function seenOf(rest: string, ended: WatchedRun | undefined, after: string): string {
-  const told = /the answer was lost \(.*|the answer to .* was lost.*|no answer to .*/.exec(rest)?.[0];
-  if (ended === undefined) return short(told ?? "nothing: the step went on");
+  const message = /the answer was lost \(.*|the answer to .* was lost.*|no answer to .*/.exec(rest)?.[0];
+  if (ended === undefined) return short(message ?? "nothing: the step went on");
   if (ended.code === -1) return "pulumi was killed";
   const reason = /^\s+\* (.+)$/m.exec(after)?.[1];
   const errors = [...after.matchAll(/error: (.+)/g)].map((match) => match[1] ?? "");
   return short(
-    reason ?? errors.find((one) => !/^(update failed|\d+ errors? occurred)/.test(one)) ?? "no error was told",
+    reason ?? errors.find((message) => !/^(update failed|\d+ errors? occurred)/.test(message)) ?? "no error was told",
   );
 }
 
 /** The host's last lines are none of this line. */
 const short = (text: string): string => {
-  const told = text.replace(/; last lines:\s*$/, "");
-  return (told.length > 240 ? `${told.slice(0, 240)}…` : told).trim();
+  const message = text.replace(/; last lines:\s*$/, "");
+  return (message.length > 240 ? `${message.slice(0, 240)}…` : message).trim();
 };

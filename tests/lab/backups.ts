@@ -41,18 +41,18 @@ const hosts = [first, second, third];
 const quick = { what: "testing", deadline: 60 };
 const directory = `/backup-test-e/${process.pid}`;
 const local = mkdtempSync(join(tmpdir(), "backup-"));
-const order = (run: string, said: string[] = []): BackupOptions => ({
+const order = (run: string, lines: string[] = []): BackupOptions => ({
   directory,
   archive: join(local, "archive"),
   run,
   date: "20261123",
   keep: 7,
-  say: (text) => said.push(text),
+  say: (text) => lines.push(text),
 });
-const backupMaster = (host: RemoteHost, o: BackupOptions) =>
-  takeArchive(host, { ...o, kind: "master", content: masterContent });
-const backupEtcdConfig = (host: RemoteHost, o: BackupOptions) =>
-  takeArchive(host, { ...o, kind: "etcd-config", content: etcdConfigContent });
+const backupMaster = (host: RemoteHost, options: BackupOptions) =>
+  takeArchive(host, { ...options, kind: "master", content: masterContent });
+const backupEtcdConfig = (host: RemoteHost, options: BackupOptions) =>
+  takeArchive(host, { ...options, kind: "etcd-config", content: etcdConfigContent });
 const modeOf = (path: string) => (statSync(path).mode & 0o7777).toString(8);
 const hostModes = async (host: RemoteHost, ...paths: string[]) =>
   (await host.run(sh`stat -c %a -- ${paths}`, quick)).stdout.trim().split("\n");
@@ -72,11 +72,11 @@ const onHost = async (host: RemoteHost, paths: readonly string[]) =>
   (await host.ask(`cd / && ${walk(paths)}`, quick)).bytes.toString("latin1");
 
 /** The host, its scripts changed on the way. */
-const meddled = (host: RemoteHost, o: { run: (s: string) => string }): RemoteHost => ({
+const meddled = (host: RemoteHost, options: { run: (s: string) => string }): RemoteHost => ({
   name: host.name,
   address: host.address,
-  run: (s, r) => host.run(o.run(s), r),
-  ask: (s, r) => host.ask(o.run(s), r),
+  run: (s, r) => host.run(options.run(s), r),
+  ask: (s, r) => host.ask(options.run(s), r),
   stream: (s, r) => host.stream(s, r),
   hold: (s, r) => host.hold(s, r),
 });
@@ -156,10 +156,10 @@ export function backupTests(): void {
     const flawIn = (path: string) => snapshotFlaw(createReadStream(path) as AsyncIterable<Buffer>);
 
     test("v3 and v2, verified on the copies; nothing stays in etcd's folder", async () => {
-      const o = await snapshot("both", { v2: true });
-      const record = await takeSnapshot(second, o);
+      const options = await snapshot("both", { v2: true });
+      const record = await takeSnapshot(second, options);
       assert.equal(await flawIn(record.archive), undefined);
-      assert.ok(BigInt(record.revision) >= BigInt(o.liveRevision) && record.keys > 0);
+      assert.ok(BigInt(record.revision) >= BigInt(options.liveRevision) && record.keys > 0);
       assert.deepEqual([record.archive, manifestPath(record.archive), record.v2?.archive ?? ""].map(modeOf), [
         "600",
         "600",

@@ -10,6 +10,7 @@ import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { connect } from "node:tls";
+import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../../lab/load.ts";
 import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load.ts";
@@ -21,7 +22,6 @@ import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
 import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
-import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { nextYearTests } from "./next-year.ts";
@@ -29,19 +29,19 @@ import {
   type PulumiRun,
   TestStack,
   askEtcdctl,
+  assertSucceeded,
   eventually,
   fingerprintOf,
-  memberIdsOn,
   makeLeader,
-  runScriptOn,
+  memberIdsOn,
   onlyWithAll,
+  runScriptOn,
   testTranscript,
-  assertSucceeded,
 } from "./stack.ts";
 
 const threeStaying = ["master-0", "master-1", "master-2"];
-const leavers = ["master-3", "master-4"];
-const everyone = [...threeStaying, ...leavers, "lb-0", "lb-1", "node-0"];
+const leaving = ["master-3", "master-4"];
+const everyone = [...threeStaying, ...leaving, "lb-0", "lb-1", "node-0"];
 /** What the member of master-4 calls itself. */
 const otherName = "etcd-of-the-fifth";
 const stayers = [...threeStaying, "node-0"];
@@ -89,7 +89,7 @@ before(async () => {
   await runScriptOn("lb-0", `echo '${poolOfTwo}' >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy`);
   await runScriptOn("lb-1", `echo '${colleague.trim()}' >>/etc/haproxy/haproxy.cfg; systemctl reload haproxy`);
   stack = await TestStack.create("decommission", 5);
-  // what was asked before the drain has its answer by then, however busy the machine
+  // requests from before the drain are answered by then, however busy the machine
   stack.edit((text) => text.replaceAll("drain: 2", "drain: 5"));
 });
 
@@ -267,7 +267,7 @@ test("a copy that is gone and one that was altered are drift, and up mends both"
 
 test("a preview of two masters fewer names every host's changes and leaves every host byte-identical", async () => {
   await makeLeader("master-3", "master-4");
-  for (const leaver of leavers) stack.drop(leaver);
+  for (const going of leaving) stack.drop(going);
   const prints = await Promise.all(everyone.map(fingerprintOf));
   const seen = await stack.with({ [planVariable]: planFile }, () => stack.preview());
   assertSucceeded(seen);
@@ -397,8 +397,8 @@ test(
     assert.notEqual(ran.code, 0, ran.output.slice(-4000));
     assert.match(ran.output, /demo\/web-[^]*none-may-go/);
     // one that was drained before has nothing to come back for: it stays out
-    const told = /lb-1\.example\.com: (master-[34])\.example\.com is back in its pools, proved UP/g;
-    const back = new Set([...ran.output.matchAll(told)].map(([, name = ""]) => name));
+    const expected = /lb-1\.example\.com: (master-[34])\.example\.com is back in its pools, proved UP/g;
+    const back = new Set([...ran.output.matchAll(expected)].map(([, name = ""]) => name));
     assert.ok(back.size > 0, ran.output.slice(-4000));
     assert.equal((await askEtcdctl("master-0", "member list")).output.trim().split("\n").length, 5);
     const nodes = (await runScriptOn("master-0", "oc get nodes --no-headers")).output;
@@ -553,7 +553,7 @@ test("… the survivors' configuration is theirs, and their APIs run with it", a
 });
 
 test("… the retired hosts run no control plane, and their data is still there", async () => {
-  for (const host of leavers) {
+  for (const host of leaving) {
     const { output } = await runScriptOn(
       host,
       `ls /etc/origin/node/pods; ls /etc/origin/node/pods/disabled; ls /var/lib/etcd; systemctl is-active origin-node; systemctl is-enabled origin-node; pidof ${controlPlaneProcesses}; ss -ltnH 'sport = :8443 or sport = :2379' | wc -l`,
@@ -612,7 +612,7 @@ test("… the inventory lost exactly the hosts' words", () => {
     .replace(
       "master-2.example.com openshift_node_group_name='node-config-master'\n",
       (whole) =>
-        whole + leavers.map((name) => `${name}.example.com openshift_node_group_name='node-config-master'\n`).join(""),
+        whole + leaving.map((name) => `${name}.example.com openshift_node_group_name='node-config-master'\n`).join(""),
     );
   assert.equal(restored, before, "every other byte is as it was");
 });
@@ -626,7 +626,7 @@ test("… the outputs and the history tell it", async () => {
     inventory: Record<string, string[]>;
   };
   assert.deepEqual(Object.keys(retired).sort(), ["master-3.example.com", "master-4.example.com"]);
-  const steps = (retired["master-3.example.com"]?.steps ?? []).map((one) => one.step);
+  const steps = (retired["master-3.example.com"]?.steps ?? []).map((step) => step.step);
   assert.ok(
     steps.findIndex((step) => step.startsWith("EtcdSnapshot")) <
       steps.findIndex((step) => step.startsWith("EtcdMembership: remove etcd member")),
@@ -657,13 +657,13 @@ test("… the record tells the run, who, and every step: beside the backups, and
   const run = readRecord(text.split("\n")).runs.at(-1) ?? assert.fail("there is no run");
   assert.deepEqual(
     [run.begin?.user, run.begin?.machine, run.begin?.plan, run.begin?.leaves.toSorted()],
-    [userInfo().username, hostname(), approvedPlan.plan, leavers.map((name) => `${name}.example.com`)],
+    [userInfo().username, hostname(), approvedPlan.plan, leaving.map((name) => `${name}.example.com`)],
   );
   assert.equal(run.end?.result, "done", "the engine lets its provider say so");
   for (const { begin, end } of run.steps.values()) assert.equal(end?.result, "done", begin.title);
   const commands = [...run.commands.values()].map(({ begin }) => begin);
   for (const host of everyone) {
-    const touching = new Set(commands.filter((one) => one.host.startsWith(`${host}.`)).map(({ step }) => step));
+    const touching = new Set(commands.filter((command) => command.host.startsWith(`${host}.`)).map(({ step }) => step));
     assert.ok(touching.size > 0, `nothing was changed on ${host}`);
     const { output } = await runScriptOn(
       host,
@@ -674,8 +674,8 @@ test("… the record tells the run, who, and every step: beside the backups, and
     const entries = lines.map((line) => JSON.parse(line) as RecordEntry);
     assert.deepEqual([entries[0]?.kind, entries[0]?.state], ["run", "begin"]);
     for (const state of ["begin", "end"]) {
-      const told = entries.flatMap((one) => (one.kind === "step" && one.state === state ? [one.step] : []));
-      assert.deepEqual(new Set(told), touching, `${host}: ${state} of its steps`);
+      const reported = entries.flatMap((entry) => (entry.kind === "step" && entry.state === state ? [entry.step] : []));
+      assert.deepEqual(new Set(reported), touching, `${host}: ${state} of its steps`);
     }
   }
   const compared = await stack.own("record", run.run, "--journals");
@@ -685,12 +685,12 @@ test("… the record tells the run, who, and every step: beside the backups, and
 
 test("… the report tells what still names it and what on it still opens the cluster, and no key", async () => {
   const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
-  const one = report["master-3.example.com"];
-  assert.ok(one?.reachable);
-  assert.deepEqual([one.notMended, one.notSwept], [[], []]);
-  assert.equal(one.stillNamed.length, 1, one.stillNamed.join("\n"));
-  assert.match(one.stillNamed[0] ?? "", /^\/etc\/hosts:\d+ on .*delete the line/);
-  const admin = one.credentials.find(({ path }) => path === "/etc/origin/master/admin.kubeconfig");
+  const record = report["master-3.example.com"];
+  assert.ok(record?.reachable);
+  assert.deepEqual([record.notMended, record.notSwept], [[], []]);
+  assert.equal(record.stillNamed.length, 1, record.stillNamed.join("\n"));
+  assert.match(record.stillNamed[0] ?? "", /^\/etc\/hosts:\d+ on .*delete the line/);
+  const admin = record.credentials.find(({ path }) => path === "/etc/origin/master/admin.kubeconfig");
   assert.equal(admin?.subject, "CN=system:admin,O=system:masters");
   assert.ok(Date.parse(admin.notAfter ?? "") > Date.now());
   for (const path of [
@@ -700,12 +700,12 @@ test("… the report tells what still names it and what on it still opens the cl
     "/var/lib/etcd",
   ])
     assert.ok(
-      one.credentials.some((credential) => credential.path === path),
+      record.credentials.some((credential) => credential.path === path),
       path,
     );
   assert.doesNotMatch(JSON.stringify(report), /LABCANARY|PRIVATE KEY|[A-Za-z0-9+/]{60}/);
   // what it prints can be pasted
-  const commands = one.destroy.join("\n");
+  const commands = record.destroy.join("\n");
   assert.equal((await runScriptOn("master-3", `sh -n <<'X'\n${commands}\nX`)).code, 0, commands);
 });
 
@@ -739,10 +739,10 @@ test("the retired machine is a node of the cluster again, and up leaves it alone
   stack.edit((text) =>
     text.replace("  openshift-masters:nodes:\n", (line) => `${line}    ${name}: { address: ${address} }\n`),
   );
-  for (const told of [/1 updated/, /17 unchanged/]) {
+  for (const expected of [/1 updated/, /17 unchanged/]) {
     const declared = await stack.up();
     assertSucceeded(declared);
-    assert.match(declared.output, told);
+    assert.match(declared.output, expected);
   }
   assert.deepEqual(await seen(), before);
 

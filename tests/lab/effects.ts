@@ -62,15 +62,15 @@ export class ObservedEffects {
     const wrong: string[] = [];
     for (const [host, before] of this.#before) {
       const { output } = await runScriptOn(host, `cat ${commandsLog}`);
-      for (const one of output.split("\n").flatMap(changesIn)) done.add(one);
-      const own = steps.filter((step) => step.host.startsWith(`${host}.`));
-      wrong.push(...fileDifferences(host, changedOn(before, await fingerprintOf(host)), own));
+      for (const line of output.split("\n").flatMap(changesIn)) done.add(line);
+      const hostSteps = steps.filter((step) => step.host.startsWith(`${host}.`));
+      wrong.push(...fileDifferences(host, changedOn(before, await fingerprintOf(host)), hostSteps));
     }
     const planned = new Set(commandsOf(steps).flatMap(changesIn));
     return [
       ...wrong,
-      ...[...done].filter((one) => !planned.has(one)).map((one) => `not planned: ${one}`),
-      ...[...planned].filter((one) => !done.has(one)).map((one) => `not done: ${one}`),
+      ...[...done].filter((action) => !planned.has(action)).map((action) => `not planned: ${action}`),
+      ...[...planned].filter((action) => !done.has(action)).map((action) => `not done: ${action}`),
     ];
   }
 }
@@ -80,7 +80,7 @@ const changedOn = (before: ReadonlySet<string>, now: readonly string[]): string[
   const paths = now
     .filter((line) => line.startsWith("/etc/") && !before.has(line))
     .map((line) => line.split(" ")[0] ?? "");
-  return paths.filter((path) => !paths.some((one) => one.startsWith(`${path}/`)));
+  return paths.filter((path) => !paths.some((location) => location.startsWith(`${path}/`)));
 };
 
 function fileDifferences(host: string, changed: readonly string[], steps: readonly StepDocument[]): string[] {
@@ -98,7 +98,7 @@ function fileDifferences(host: string, changed: readonly string[], steps: readon
       .map((path) => `${host}: not planned: ${path}`),
     ...[...edited].filter((path) => !changed.includes(path)).map((path) => `${host}: not edited: ${path}`),
     ...[...edited]
-      .filter((path) => !kept.some((one) => one.startsWith(`${path}.before-`)))
+      .filter((path) => !kept.some((name) => name.startsWith(`${path}.before-`)))
       .map((path) => `${host}: ${path}: the old one is not beside it`),
   ];
 }

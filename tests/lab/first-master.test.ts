@@ -16,15 +16,15 @@ import { faultKinds, faultsFrom } from "../../providers/remote/fault-injection/f
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import {
   TestStack,
-  cutLink,
   askEtcdctl,
-  eventually,
-  memberIdsOn,
-  runScriptOn,
-  onlyWithAll,
-  testTranscript,
-  makeLeader,
   assertSucceeded,
+  cutLink,
+  eventually,
+  makeLeader,
+  memberIdsOn,
+  onlyWithAll,
+  runScriptOn,
+  testTranscript,
 } from "./stack.ts";
 
 const stayingAfterFirst = ["master-1", "master-2", "master-3"];
@@ -315,7 +315,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
   });
 
   test("etcd has it again, and nobody has declared it: refused, with its line; removed by hand, nothing is left to do", async () => {
-    const id = (await memberIdsOn(newFirst)).find((one) => !ids.includes(one)) ?? "none";
+    const id = (await memberIdsOn(newFirst)).find((id) => !ids.includes(id)) ?? "none";
     const refused = await stack.up();
     assert.notEqual(refused.code, 0);
     assert.match(
@@ -367,8 +367,8 @@ describe("dead", onlyWithAll, () => {
     }
     assert.equal(snapshot.rehearsal.rehearsed, true);
     assert.ok(snapshot.rehearsal.keys > 100);
-    const plain = readdirSync(stackFiles.archive, { recursive: true, encoding: "utf8" }).filter((one) =>
-      /\.(tar\.gz|tar|db)$/.test(one),
+    const plain = readdirSync(stackFiles.archive, { recursive: true, encoding: "utf8" }).filter((name) =>
+      /\.(tar\.gz|tar|db)$/.test(name),
     );
     assert.deepEqual(plain, []);
   });
@@ -406,8 +406,8 @@ describe("dead", onlyWithAll, () => {
     assert.match((await stack.up()).output, /17 unchanged/);
     stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
     assertSucceeded(await stack.up());
-    const kept = readdirSync(join(stackFiles.archive, "master-1.example.com")).filter((one) =>
-      /^master-1.*\.age$/.test(one),
+    const kept = readdirSync(join(stackFiles.archive, "master-1.example.com")).filter((name) =>
+      /^master-1.*\.age$/.test(name),
     );
     assert.equal(kept.length, 2);
     const there = (await runScriptOn("master-1", "ls /backup/master-1.example.com | grep -c ^master-1")).output;

@@ -30,7 +30,7 @@ export async function tryCommand(
   ...words: readonly string[]
 ): Promise<ProcessResult> {
   const { PATH = "" } = await labEnvironment();
-  const own = {
+  const environment = {
     PATH,
     PULUMI_HOME: join(installationFolder, "pulumi"),
     PULUMI_CONFIG_PASSPHRASE: "lab",
@@ -39,7 +39,7 @@ export async function tryCommand(
   const [command = "", ...args] = words;
   const child = spawn(command, args, {
     cwd: where,
-    env: { ...process.env, ...own, ...more },
+    env: { ...process.env, ...environment, ...more },
     stdio: ["ignore", "pipe", "pipe"],
     timeout: 900_000,
   });

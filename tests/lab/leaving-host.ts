@@ -1,4 +1,4 @@
-/** What a host that leaves may have that no drain tells of: data of the cluster, and a node service that would end nothing. */
+/** Faults of a leaving host that a drain does not notice: it stores data, or its node service is stopped. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually, runScriptOn } from "./stack.ts";

@@ -70,7 +70,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
   });
 
   test("a file that haproxy would not accept afterwards is never put in place, and the drained server is in service again", async () => {
-    // what no reader of the file alone can know: the rule's server comes from the unit's environment, with which the check is made
+    // the file alone does not show this: the rule's server comes from the unit's environment
     const text = await textOn("lb-1");
     const rule = `    use-server "\${RETIRE}" if { src 10.9.9.9 }\n`;
     const write = (content: string) =>

@@ -1,8 +1,8 @@
-/** What etcd itself may have that forbids a removal, each really so for a while, on the lab that is already there. */
+/** States of etcd that forbid a removal, each brought about for a while on the running lab. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { labHosts } from "../../lab/cluster.ts";
-import { setSpaceAlarm, connectToEtcd } from "../../lab/etcd-grpc.ts";
+import { connectToEtcd, setSpaceAlarm } from "../../lab/etcd-grpc.ts";
 import { askEtcdctl, eventually, runScriptOn } from "./stack.ts";
 
 const hosts = labHosts(4);

@@ -7,15 +7,15 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
+import { programText, projectText } from "../../commands/init/files.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { programText, projectText } from "../../commands/init/files.ts";
 import {
+  checkoutRoot,
   installationFolder,
-  npmInstall,
   inventoryOfLab,
   makeProjectFolder,
-  checkoutRoot,
+  npmInstall,
   runInFolder,
   tarball,
 } from "./installed.ts";
@@ -81,8 +81,8 @@ test("from git: the stack of a checkout goes on, and there is a way back", onlyW
   writeFileSync(join(where, "Pulumi.yaml"), projectText(`file://${join(stackFiles.state, "../state-moved")}`));
   writeFileSync(join(where, "index.js"), programText);
   copyFileSync(stack.config, join(where, "Pulumi.moved.yaml"));
-  const told = await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved");
-  const [, kept = ""] = /stack import --file (\S+)/.exec(told) ?? [];
+  const message = await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved");
+  const [, kept = ""] = /stack import --file (\S+)/.exec(message) ?? [];
   assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 17 unchanged/);
   assert.match(await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"), /nothing to do/);
   await runInFolder(where, "npx", "openshift-masters", "stack", "import", "--stack", "moved", "--file", kept);
@@ -96,6 +96,6 @@ const released = (_whole: string, type: string): string => {
   const { checkpoint } = JSON.parse(state) as {
     checkpoint: { latest: { resources: { type: string; inputs?: { __provider?: string } }[] } };
   };
-  const one = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
-  return JSON.stringify(one?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
+  const resource = checkpoint.latest.resources.find((resource) => resource.type.endsWith(`:${type}`));
+  return JSON.stringify(resource?.inputs?.__provider ?? assert.fail(`the first release had no ${type}`));
 };

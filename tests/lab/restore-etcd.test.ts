@@ -103,10 +103,10 @@ const blockHosts: Record<string, readonly string[]> = {
 async function runBlock(block: DocumentBlock, more?: Record<string, string>): Promise<void> {
   const check = (place: string, ran: PulumiRun) => {
     const lacks = missingLine(block, ran.output);
-    const told = `docs/restore.md:${block.line} on ${place} (exit ${ran.code}): ${ran.output}`;
+    const message = `docs/restore.md:${block.line} on ${place} (exit ${ran.code}): ${ran.output}`;
     console.log(`docs/restore.md:${block.line} on ${place}: ${ran.took.toFixed(1)} s`);
-    assert.equal(lacks, undefined, told);
-    assert.doesNotMatch(ran.output, /NOT (YET|WRITTEN)|not found|syntax error/, told);
+    assert.equal(lacks, undefined, message);
+    assert.doesNotMatch(ran.output, /NOT (YET|WRITTEN)|not found|syntax error/, message);
   };
   if (block.on === "here") {
     check("here", await runBlockHere(block, more));
@@ -115,11 +115,11 @@ async function runBlock(block: DocumentBlock, more?: Record<string, string>): Pr
   const env = ["etcd", "v2"].includes(block.part) ? ". /root/etcd-rebuild/env\n" : "";
   const hosts = blockHosts[block.on] ?? [];
   assert.ok(hosts.length > 0, `docs/restore.md:${block.line}: where is ${block.on}?`);
-  const one = async (host: string) =>
+  const single = async (host: string) =>
     check(host, await runScriptOn(host, `sh -s <<'PASTED'\n${host === "node-0" ? "" : env}${block.text}PASTED\n`));
   // the document says when it must be one after the other
-  if (block.on === "each-master") await Promise.all(hosts.map(one));
-  else for (const host of hosts) await one(host);
+  if (block.on === "each-master") await Promise.all(hosts.map(single));
+  else for (const host of hosts) await single(host);
 }
 
 test("files put back by the tool", async () => {

@@ -22,10 +22,10 @@ const createStacks = async () => {
   );
 };
 
-/** Whoever may change something has made sure that it can be written down: an empty transcript is no work. */
+/** A run creates its transcript before it may change anything, so an empty one does not count as work. */
 const hasWorked = (name: string): boolean => {
   const folder = operatorArchive(name);
-  return existsSync(folder) && readdirSync(folder).some((one) => statSync(join(folder, one)).size > 0);
+  return existsSync(folder) && readdirSync(folder).some((name) => statSync(join(folder, name)).size > 0);
 };
 /** The files of the backups on a master. */
 const backupFilesOn = async (host: string) =>

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { labHosts, isMasterName, qualifiedName, sshAddress, workFolder } from "../../lab/cluster.ts";
+import { isMasterName, labHosts, qualifiedName, sshAddress, workFolder } from "../../lab/cluster.ts";
 import { removeLab, resetLab } from "../../lab/lab.ts";
 import { loadInWords, startLoad } from "../../lab/load.ts";
 import type { EtcdVersion } from "../../lab/programs.ts";
@@ -18,8 +18,8 @@ import { planSchema } from "../../providers/pages/document.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { apiProcessScript } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
-import { npmInstall, makeProjectFolder, runInFolder, tarball } from "./installed.ts";
-import { type PulumiRun, TestStack, askEtcdctl, runScriptOn, onlyWithAll, assertSucceeded } from "./stack.ts";
+import { makeProjectFolder, npmInstall, runInFolder, tarball } from "./installed.ts";
+import { type PulumiRun, TestStack, askEtcdctl, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
 
 const stayingInShape = ["master-1", "master-2", "master-3"];
 /** The test's own eyes are not to be led astray by what the log-in has. */
@@ -44,15 +44,15 @@ interface More {
 /** What `init` writes for the lab's own inventory is previewed without an edit; that inventory lacks only how this machine reaches the hosts. */
 async function written(name: string, shape: readonly Shape[]): Promise<void> {
   const where = makeProjectFolder(name);
-  const own = readFileSync(stackFiles.inventory, "utf8").replace(
+  const original = readFileSync(stackFiles.inventory, "utf8").replace(
     "[OSEv3:vars]\n",
     `[OSEv3:vars]\nansible_ssh_private_key_file=${stackFiles.key}\n`,
   );
   const reached = Object.entries(labHosts(5, shape))
-    .filter(([host]) => own.includes(host.replace(/\d+$/, "")))
+    .filter(([host]) => original.includes(host.replace(/\d+$/, "")))
     .map(([host, address]) => `${qualifiedName(host)} ansible_host=${sshAddress(address, shape)}\n`);
   const isNamed = shape.includes("short-names") ? reached.filter((line) => !isMasterName(line)) : reached;
-  writeFileSync(join(where, "hosts"), `${own}\n[reached]\n${isNamed.join("")}`);
+  writeFileSync(join(where, "hosts"), `${original}\n[reached]\n${isNamed.join("")}`);
   await npmInstall(where, await tarball());
   await runInFolder(where, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
   const preview = await runInFolder(where, "npx", "openshift-masters", "preview");
@@ -136,7 +136,7 @@ test("port 443, short names and a proxy, all at once", onlyWithAll, async () => 
 });
 
 test("no load balancer, and a network of its own for SSH: DNS is left to a person, and told", onlyWithAll, async () => {
-  const told = /the name lb-0\.example\.com.*192\.168\.55\.(?:8|22) out of it in DNS/;
+  const expected = /the name lb-0\.example\.com.*192\.168\.55\.(?:8|22) out of it in DNS/;
   const apis = () => Promise.all(stayingInShape.map((host) => askRoot(host, apiProcessScript)));
   let running: string[] = [];
   const { stack } = await retire("bare", ["no-balancer", "two-networks"], {
@@ -145,7 +145,7 @@ test("no load balancer, and a network of its own for SSH: DNS is left to a perso
       stack.edit((text) => text.replace(/^ {2}openshift-masters:lab:/m, "  openshift-masters:restart: later\n$&"));
       const before = await stack.preview();
       assertSucceeded(before);
-      assert.match(before.output, told);
+      assert.match(before.output, expected);
       for (const host of ["master-0", "master-1", "master-2", "master-3", "master-4", "node-0"])
         await runScriptOn(
           host,
@@ -153,7 +153,7 @@ test("no load balancer, and a network of its own for SSH: DNS is left to a perso
         );
       const after = await stack.preview();
       assertSucceeded(after);
-      assert.doesNotMatch(after.output, told);
+      assert.doesNotMatch(after.output, expected);
     },
   });
   assert.equal(await askRoot("master-1", "oc get nodes -o name | wc -l"), "3\n");

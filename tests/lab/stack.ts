@@ -19,7 +19,7 @@ export interface PulumiRun {
 
 export const assertSucceeded = (ran: PulumiRun): void => assert.equal(ran.code, 0, ran.output.slice(-6000));
 
-/** `npm test` has half an hour: what takes minutes and is the variant of something that it has is in `npm run test:all`. */
+/** Slow variants of what `npm test` covers run only in `npm run test:all`. */
 export const onlyWithAll = process.env["OPENSHIFT_MASTERS_TEST_ALL"] === undefined ? { skip: "npm run test:all" } : {};
 
 /** Everything the tests ran, for whoever looks after a failure. */
@@ -287,7 +287,7 @@ async function memberIdsByMaster(host: string): Promise<Map<string, string>> {
   const listed = (await askEtcdctl(host, "member list")).output.split("\n");
   return new Map(
     Object.entries(labHosts(7)).flatMap(([name, address]) => {
-      const line = isMasterName(name) ? listed.find((one) => one.includes(`//${address}:2380`)) : undefined;
+      const line = isMasterName(name) ? listed.find((name) => name.includes(`//${address}:2380`)) : undefined;
       return line === undefined ? [] : [[name, line.split(",")[0] ?? ""] as const];
     }),
   );

@@ -15,11 +15,11 @@ import { secondOperatorTests } from "./second-operator.ts";
 import {
   TestStack,
   askEtcdctl,
-  fingerprintOf,
-  memberIdsOn,
-  makeLeader,
-  runScriptOn,
   assertSucceeded,
+  fingerprintOf,
+  makeLeader,
+  memberIdsOn,
+  runScriptOn,
 } from "./stack.ts";
 
 const stayingWithState = ["master-0", "master-1", "master-2"];
@@ -77,13 +77,16 @@ describe("the state is lost, or old", () => {
     const [host, balancer] = [await fingerprintOf("master-3"), await pools("lb-0")];
     const refused = await fresh.up();
     assert.notEqual(refused.code, 0);
-    const told = refused.output.replace(/\s+/g, " ");
+    const message = refused.output.replace(/\s+/g, " ");
     assert.match(
-      told,
+      message,
       /refused, nothing was touched: master-3\.example\.com \(192\.168\.55\.21\) is not declared and is a master/,
     );
-    assert.ok(told.includes(`\`${name}: { address: ${address} }\` below openshift-masters:masters`), told.slice(-3000));
-    assert.doesNotMatch(told, /half retired|remove etcd member/);
+    assert.ok(
+      message.includes(`\`${name}: { address: ${address} }\` below openshift-masters:masters`),
+      message.slice(-3000),
+    );
+    assert.doesNotMatch(message, /half retired|remove etcd member/);
     assert.deepEqual(await memberIdsOn("master-0"), ids);
     assert.equal(await pools("lb-0"), balancer);
     assert.deepEqual(await fingerprintOf("master-3"), host);
@@ -101,21 +104,21 @@ describe("the state is lost, or old", () => {
     stack = await withoutState();
     const seen = await stack.preview();
     assertSucceeded(seen);
-    const told = seen.output.replace(/\s+/g, " ");
+    const message = seen.output.replace(/\s+/g, " ");
     assert.match(
-      told,
+      message,
       /note: master-3\.example\.com \(192\.168\.55\.21\) is not declared and is half retired: gone from etcd, /,
     );
     assert.match(
-      told,
+      message,
       /the pool of lb-0\.example\.com \(\/etc\/haproxy\/haproxy\.cfg\.before-\S+ still has its line\)/,
     );
     assert.match(
-      told,
+      message,
       /still in the Nodes, (the kubernetes service, )?the inventory's \[masters\], \[etcd\], etcdClientInfo\.urls of master-0/,
     );
-    assert.match(told, /\[NodeRemoval\].*delete the Node master-3\.example\.com/);
-    assert.doesNotMatch(told, /etcdctl member remove/);
+    assert.match(message, /\[NodeRemoval\].*delete the Node master-3\.example\.com/);
+    assert.doesNotMatch(message, /etcdctl member remove/);
   });
 
   test("up finishes it, remembers it as retired, and then has nothing to do", async () => {

@@ -1,4 +1,4 @@
-/** What a refresh says is what differs, never a step that sounds as if it were done. */
+/** A refresh says what differs, and never sounds as if it had done a step. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
@@ -20,24 +20,24 @@ const world = healthyWorld(4);
 
 it("after a retirement, an API that started before its configuration was written", () => {
   const old = withMaster(world, master(1), { configChanged: probedAt + 60 });
-  const told = masterConfig
+  const messages = masterConfig
     .plan(old, { ...change, retired: { "master-9.example.com": "192.168.55.99" } })
     .map(driftOfStep);
-  assert.equal(told.length, 1, told.join("\n"));
+  assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
-    told[0] ?? "",
+    messages[0] ?? "",
     /^the API of master-1\.example\.com started before its configuration was last written; `pulumi up` will restart api, out of/,
   );
 });
 
 it("a master that the inventory has lost", () => {
   const former = [fileFromBytes("/srv/hosts.before-101010-abcdef.cfg", Buffer.from(inventoryText(4)))];
-  const told = ansibleInventory
+  const messages = ansibleInventory
     .plan({ ...world, inventory: inventoryOfFile("/srv/hosts", inventoryText(3), { former }) }, change)
     .map(driftOfStep);
-  assert.equal(told.length, 1, told.join("\n"));
+  assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
-    told[0] ?? "",
+    messages[0] ?? "",
     /^the inventory on this machine lacks what is declared; `pulumi up` will edit \/srv\/hosts: put master-3\.example\.com back, which works/,
   );
 });

@@ -1,4 +1,4 @@
-/** The life of a resource, on a session that is no session: hosts are a list of what is left to do, and every command is written down. */
+/** The life of a resource on a fake session: its hosts are a list of work left, and it notes every command. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
@@ -102,10 +102,10 @@ class PlayedHosts extends Learning {
       const unknown = new RemoteError({ host: name, what, outcome: "unknown", seen, took: 3000 });
       if (lost === "before") return Promise.reject(unknown);
       if (script.includes("restart")) this.events.push(name);
-      if (this.works && script.includes("restart")) this.left = this.left.filter((one) => one !== name);
+      if (this.works && script.includes("restart")) this.left = this.left.filter((entry) => entry !== name);
       if (lost === "after") return Promise.reject(unknown);
-      const said = script.includes("is-active") ? "active\n" : script.includes("e3 member list") ? wellMaster : "";
-      return Promise.resolve({ code: 0, stdout: said, stderr: "", took: 1 });
+      const output = script.includes("is-active") ? "active\n" : script.includes("e3 member list") ? wellMaster : "";
+      return Promise.resolve({ code: 0, stdout: output, stderr: "", took: 1 });
     };
     return { name, address, ask: run, run };
   }
@@ -360,8 +360,8 @@ describe("check", () => {
         notes: ["a note"],
       });
       const found: Awaited<ReturnType<typeof checkInputs>>[] = [];
-      void checkInputs(playedProvider(hosts, { judge }), { masters: four }, { masters: three }).then((one) =>
-        found.push(one),
+      void checkInputs(playedProvider(hosts, { judge }), { masters: four }, { masters: three }).then((checked) =>
+        found.push(checked),
       );
       let waited = 0;
       for (; found.length === 0 && waited < 100; waited += 1) {
@@ -541,7 +541,7 @@ describe("update", () => {
   });
 
   describe("a lost answer", () => {
-    const restarts = (hosts: PlayedHosts) => hosts.commands.filter((one) => one.includes("restart"));
+    const restarts = (hosts: PlayedHosts) => hosts.commands.filter((command) => command.includes("restart"));
     beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
     afterEach(() => mock.timers.reset());
     const ended = async <T>(work: Promise<T>): Promise<T> => {
@@ -557,10 +557,10 @@ describe("update", () => {
     it("is read back: the hosts show it done, so it was, and the run goes on; nobody is told twice", async () => {
       const hosts = new PlayedHosts(m0, m1);
       hosts.silent.set(m0, "after");
-      const told: string[] = [];
-      hosts.record = toldRecord(told);
+      const messages: string[] = [];
+      hosts.record = toldRecord(messages);
       const outs = await ended(update(playedProvider(hosts), olds, { masters: three }));
-      assert.ok(told.includes(`FlannelNetwork read back ${m0}`), told.join());
+      assert.ok(messages.includes(`FlannelNetwork read back ${m0}`), messages.join());
       assert.deepEqual(outs["pending"], []);
       assert.deepEqual(
         restarts(hosts),
@@ -623,14 +623,14 @@ describe("update", () => {
 
   it("tells the record of each step and of the end, and the journals last, after a failure too", async () => {
     const hosts = new PlayedHosts(m0, m1);
-    const told: string[] = [];
-    hosts.record = toldRecord(told);
-    hosts.connections.tellJournals = () => Promise.resolve(void told.push("journals"));
+    const messages: string[] = [];
+    hosts.record = toldRecord(messages);
+    hosts.connections.tellJournals = () => Promise.resolve(void messages.push("journals"));
     await update(playedProvider(hosts), { masters: four }, { masters: three });
     hosts.left = [m2];
     hosts.broken = m2;
     await failure(update(playedProvider(hosts), { masters: four }, { masters: three }));
-    assert.deepEqual(told, [
+    assert.deepEqual(messages, [
       ...[`FlannelNetwork 1/2 ${m0}`, `FlannelNetwork 2/2 ${m1}`, "FlannelNetwork done", "journals"],
       ...[`FlannelNetwork 1/1 ${m2}`, `FlannelNetwork ${m2} is gone\x1b[2J`, "journals"],
     ]);
@@ -765,7 +765,7 @@ describe("update", () => {
   });
 
   it("facts that are refused are no failure, nor are those that a fault of ours spoils: but that is told", async () => {
-    for (const [error, told] of [
+    for (const [error, reported] of [
       [new Refusal("member-ambiguous", "two members fit"), false],
       [new TypeError("x is undefined"), true],
     ] as const) {
@@ -778,7 +778,7 @@ describe("update", () => {
       );
       assert.equal(
         printedMessages.some((line) => /fault of this program .*: x is undefined$/.test(line)),
-        told,
+        reported,
       );
     }
   });

@@ -3,11 +3,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planAuthority } from "../../providers/certificate-authority/plan.ts";
 import type { Step } from "../../providers/change/step.ts";
-import { type FreshPlan, reasonUndone } from "../../providers/lifecycle/apply-read-back.ts";
 import type { Change, Planner, World } from "../../providers/change/world.ts";
+import { type FreshPlan, reasonUndone } from "../../providers/lifecycle/apply-read-back.ts";
 import { planDrain } from "../../providers/node-drain/plan.ts";
 import {
-  worldAfter,
   master,
   removalPlanOf,
   unreachable,
@@ -15,6 +14,7 @@ import {
   withCluster,
   withEtcd,
   withMaster,
+  worldAfter,
 } from "../change/world.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
@@ -63,7 +63,7 @@ describe("every step of a removal", () => {
   it("of the same kind on another host says nothing about this one", () => {
     const { step, plan, world, change } = first("restart-master");
     const other: Step = { ...step, host: m0 };
-    const due = plan(world, change).filter((one) => one.do !== "restart-master" || one.host === m1);
+    const due = plan(world, change).filter((step) => step.do !== "restart-master" || step.host === m1);
     assert.equal(reasonUndone(other, { world, change, due }), undefined);
   });
 });
@@ -71,13 +71,13 @@ describe("every step of a removal", () => {
 describe("another master has come to lead the controllers since the plan was made", () => {
   it("what is left is the same, in another order, and the restart whose answer was lost is found done", () => {
     const { step, plan, world, change } = first("restart-master");
-    const restarts = (so: World): string[] =>
-      plan(so, change).flatMap((one) => (one.do === "restart-master" ? [one.host] : []));
+    const restarts = (state: World): string[] =>
+      plan(state, change).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
     assert.deepEqual([step.host, ...restarts(world)], [m1, m1, m2, m0]);
     const moved = withCluster(worldAfter(world, step), { controllers: { "kube-scheduler": m2 } });
     assert.deepEqual(restarts(moved), [m0, m2]);
     assert.equal(reasonUndone(step, seen(plan, moved, change)), undefined);
-    const last = plan(world, change).find((one) => one.do === "restart-master" && one.host === m2);
+    const last = plan(world, change).find((step) => step.do === "restart-master" && step.host === m2);
     assert.equal(reasonUndone(last ?? assert.fail(), seen(plan, moved, change)), "the hosts show it undone");
   });
 });

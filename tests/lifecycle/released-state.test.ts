@@ -34,7 +34,7 @@ function settingsAt(stored: readonly Resource[]): Settings {
     Object.entries(config).map(([key, value]) => [key.slice("openshift-masters:".length), value]),
   );
   const of = (type: string): Inputs => {
-    const { inputs = {} } = stored.find((one) => one.type.endsWith(`:${type}`)) ?? {};
+    const { inputs = {} } = stored.find((resource) => resource.type.endsWith(`:${type}`)) ?? {};
     return {
       ...inputs,
       ...Object.fromEntries(Object.entries(inputs).map(([key, value]) => [key.replace(/^__/, ""), value])),
@@ -55,9 +55,9 @@ for (const commit of ["3785390", "ede7d90"])
     it("has these resources and no others", () => assert.equal(stored.length, declared.length));
     for (const { kind, name, inputs } of declared)
       it(`${kind.type} ${name}`, async () => {
-        const one = stored.find(({ urn }) => urn.endsWith(`:${kind.type}::${name}`));
-        assert.ok(one, `${stored.length} resources, and not this one`);
+        const resource = stored.find(({ urn }) => urn.endsWith(`:${kind.type}::${name}`));
+        assert.ok(resource, `${stored.length} resources, and not this one`);
         const { diff } = engineProvider(kind, () => silent);
-        assert.deepEqual(await diff?.("id", one.outputs, inputs), { changes: false });
+        assert.deepEqual(await diff?.("id", resource.outputs, inputs), { changes: false });
       });
   });

@@ -13,16 +13,16 @@ export const silentRecord: Unrecorded = {
 };
 
 /** What a resource tells it, one line each. */
-export function toldRecord(told: string[]): Unrecorded {
+export function toldRecord(messages: string[]): Unrecorded {
   return {
     ...silentRecord,
     step: (place, { host }, work) => {
-      told.push(`${place.resource} ${place.number}/${place.of} ${host}`);
+      messages.push(`${place.resource} ${place.number}/${place.of} ${host}`);
       return work();
     },
-    ended: (resource, error) => told.push(`${resource} ${error instanceof Error ? error.message : "done"}`),
-    leftBehind: (resource, host, why) => told.push(`${resource} left ${host}: ${why}`),
-    readBack: (resource, { host }) => told.push(`${resource} read back ${host}`),
+    ended: (resource, error) => messages.push(`${resource} ${error instanceof Error ? error.message : "done"}`),
+    leftBehind: (resource, host, why) => messages.push(`${resource} left ${host}: ${why}`),
+    readBack: (resource, { host }) => messages.push(`${resource} read back ${host}`),
   };
 }
 

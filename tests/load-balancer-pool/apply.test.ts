@@ -25,8 +25,8 @@ class WritingBalancer {
   stats = balancerParts(lb1, 4)["stats"];
   readonly name = lb1;
   readonly address = "192.168.55.6";
-  ask(script: string, o: { what: string }) {
-    return this.run(script, o);
+  ask(script: string, options: { what: string }) {
+    return this.run(script, options);
   }
   run(_script: string, { what }: { what: string }) {
     this.done.push(what);
@@ -67,8 +67,8 @@ class WritingBalancer {
 }
 
 /** Every master but those named is DOWN. */
-const mastersDown = (so: World, ...up: readonly string[]): World =>
-  withBalancer(so, lb1, ({ stats }) => ({
+const mastersDown = (state: World, ...up: readonly string[]): World =>
+  withBalancer(state, lb1, ({ stats }) => ({
     stats: (stats ?? []).map((row) => (up.includes(row.server) ? row : { ...row, status: "DOWN" })),
   }));
 const csv = (text: unknown, ...up: readonly string[]): [string, number] => [
@@ -83,8 +83,8 @@ const csv = (text: unknown, ...up: readonly string[]): [string, number] => [
   0,
 ];
 
-const planned = (so: World): Step<"balance"> => {
-  const [step] = planBalancer(lb1)(so, change);
+const planned = (state: World): Step<"balance"> => {
+  const [step] = planBalancer(lb1)(state, change);
   return step?.do === "balance" ? step : assert.fail("nothing is planned");
 };
 
@@ -142,7 +142,7 @@ describe("a master goes out for a restart", () => {
     host.lost = 2;
     const error = await endOfWork(() => takeOutOfPools(host.context, [lb1, lb1], identityOf(master(0), change)));
     assert.deepEqual(
-      unknownOutcomes(error).map((one) => one.host),
+      unknownOutcomes(error).map((error) => error.host),
       ["lb-2", "lb-1"],
     );
     assert.match(String(error), / on lb-2 failed: .*\n.* on lb-1 failed: /);

@@ -1,14 +1,14 @@
-/** planBalancer beyond the plain removal of plans.test.ts: several files, lost lines, names, what haproxy is told, and the ways out for a restart. */
+/** planBalancer beyond the plain removal of planners.test.ts: several files, lost lines, names, what haproxy is told, and the ways out for a restart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import {
-  unrestorableLines,
+  describeTakeOut,
   isOutOfPool,
   planBalancer,
   rememberedLines,
-  describeTakeOut,
+  unrestorableLines,
 } from "../../providers/load-balancer-pool/plan.ts";
 import { planMasterConfig } from "../../providers/master-config/plan.ts";
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
@@ -18,28 +18,28 @@ import { isServing } from "../../providers/openshift/haproxy/stats.ts";
 import {
   apiLines,
   checkCommand,
-  serviceEdits,
   identityAtBalancer,
   isServerUp,
-  switchableLines,
   peersOf,
   runtimeCommand,
+  serviceEdits,
+  switchableLines,
 } from "../../providers/openshift/haproxy/switch.ts";
 import { type FileFacts, isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import {
-  masterAddress,
-  worldAfter,
   changeWithout,
   fileFactsOf,
   haproxyText,
   master,
+  masterAddress,
   removalPlanOf,
   swap,
   unreachable,
   withBalancer,
-  withMasterConfig,
   withMaster,
+  withMasterConfig,
+  worldAfter,
 } from "../change/world.ts";
 
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
@@ -55,7 +55,8 @@ function stepOf(world: World, change: Change, balancer = lb0, knownLines: KnownL
   assert.ok(step.do === "balance");
   return step;
 }
-const planned = (...o: Parameters<typeof stepOf>): Balance => stepOf(...o) ?? assert.fail("nothing is planned");
+const planned = (...options: Parameters<typeof stepOf>): Balance =>
+  stepOf(...options) ?? assert.fail("nothing is planned");
 const factsOf = (world: World, balancer = lb0): BalancerFacts => {
   const facts = world.balancers[balancer];
   return isReachable(facts) ? facts : assert.fail();
@@ -83,10 +84,10 @@ describe("several files", () => {
   const pools = fileFactsOf("/etc/haproxy/conf.d/20 pools.cfg", haproxyText(4, false));
   const more = fileFactsOf("/etc/haproxy/conf.d/30-console.cfg", console_);
   const global = fileFactsOf("/etc/haproxy/haproxy.cfg", "global\n    maxconn 20000\n");
-  const so = withFiles(world, global, pools, more);
+  const state = withFiles(world, global, pools, more);
 
   it("one step edits those that hold the host, and no other", () => {
-    const step = planned(so, change);
+    const step = planned(state, change);
     assert.deepEqual(
       step.edits.map(({ before, after: text }) => [before, text]),
       [
@@ -96,10 +97,10 @@ describe("several files", () => {
     );
     assert.deepEqual(step.gone, [api(3), { section: "backend console", server: "master3" }]);
     assert.deepEqual(step.up, [api(0), { section: "backend console", server: "master0" }, api(1), api(2)]);
-    assert.equal(step.on, factsOf(so));
+    assert.equal(step.on, factsOf(state));
   });
   it("the check is the unit's own, with every file and its words", () => {
-    const facts = factsOf(withBalancer(so, lb0, { program: "/opt/h/haproxy", options: ["-C", "/etc/my haproxy"] }));
+    const facts = factsOf(withBalancer(state, lb0, { program: "/opt/h/haproxy", options: ["-C", "/etc/my haproxy"] }));
     assert.equal(
       checkCommand(facts),
       "/opt/h/haproxy -c -C '/etc/my haproxy' -f /etc/haproxy/haproxy.cfg -f '/etc/haproxy/conf.d/20 pools.cfg' -f /etc/haproxy/conf.d/30-console.cfg",
@@ -108,9 +109,11 @@ describe("several files", () => {
       checkCommand(facts, { [pools.path]: "/etc/haproxy/conf.d/.new" }),
       "/opt/h/haproxy -c -C '/etc/my haproxy' -f /etc/haproxy/haproxy.cfg -f /etc/haproxy/conf.d/.new -f /etc/haproxy/conf.d/30-console.cfg",
     );
-    assert.ok(planned(so, change).commands?.some((one) => one.includes("'/etc/haproxy/conf.d/20 pools.cfg'")));
+    assert.ok(
+      planned(state, change).commands?.some((command) => command.includes("'/etc/haproxy/conf.d/20 pools.cfg'")),
+    );
   });
-  it("done, nothing is left", () => assert.equal(stepOf(worldAfter(so, planned(so, change)), change), undefined));
+  it("done, nothing is left", () => assert.equal(stepOf(worldAfter(state, planned(state, change)), change), undefined));
   it("a section that would be empty is refused with its file and line", () => {
     const alone = fileFactsOf(more.path, "backend console\n    server master3 192.168.55.21:8443\n");
     assert.throws(() => stepOf(withFiles(world, pools, alone), change), {
@@ -142,16 +145,16 @@ describe("a line that a master which stays has lost", () => {
     assert.equal(stepOf(worldAfter(lost, step), change, lb0, knownLines), undefined);
   });
   it("with what somebody had written on it, and a comment around it", () => {
-    const own = (text: string) =>
+    const withLine = (text: string) =>
       swap(
         text,
         "    server      master2 192.168.55.13:8443 check\n",
         "    # the one in the other room\n\tserver master2 192.168.55.13:8443  check weight 7\n",
       );
-    const before = withMasterConfig(world, lb0, own);
+    const before = withMasterConfig(world, lb0, withLine);
     const remembered = rememberedLines(before, change, lb0, {});
     const gone = withMasterConfig(before, lb0, (text) => text.replace(/\tserver master2.*\n/, ""));
-    assert.equal(planned(gone, change, lb0, remembered).edits[0]?.after, own(haproxyText(4, false)));
+    assert.equal(planned(gone, change, lb0, remembered).edits[0]?.after, withLine(haproxyText(4, false)));
   });
   it("not while its API is not ready, or it cannot be asked", () => {
     const off = { readiness: { ready: false, asked: "/healthz/ready", seen: "HTTP 500" } };
@@ -176,7 +179,7 @@ describe("a line that a master which stays has lost", () => {
       `take ${master(3)} out of the pools, put the lost lines of ${master(2)} back where they were, reload haproxy, prove the others UP`,
     );
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
-    assert.equal(step.commands?.filter((one) => one.startsWith("systemctl")).length, 1);
+    assert.equal(step.commands?.filter((command) => command.startsWith("systemctl")).length, 1);
   });
   it("the only other server of the section may be the lost one: it is refused, not guessed", () => {
     // what leaves is judged before what comes back
@@ -253,8 +256,8 @@ describe("a line that a master which stays has lost", () => {
       assert.doesNotMatch(JSON.stringify(rememberedLines(quiet, retired, lb0, knownLines)), /master3/);
     });
     it("and those that it has in sections of nobody else", () => {
-      const own = withMasterConfig(world, lb0, (text) => `${text}backend b\n    server m3 192.168.55.21:80\n`);
-      assert.match(JSON.stringify(rememberedLines(own, leaves, lb0, knownLines)), /backend b/);
+      const changedWorld = withMasterConfig(world, lb0, (text) => `${text}backend b\n    server m3 192.168.55.21:80\n`);
+      assert.match(JSON.stringify(rememberedLines(changedWorld, leaves, lb0, knownLines)), /backend b/);
     });
   });
 });
@@ -262,13 +265,13 @@ describe("a line that a master which stays has lost", () => {
 describe("what haproxy is told", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const line = api(3);
-  const told = (version: string) => {
+  const plannedFor = (version: string) => {
     const facts = factsOf(withBalancer(world, lb1, { version }), lb1);
     return (["drain", "maint", "ready"] as const).map((state) => runtimeCommand(facts, line, state));
   };
   for (const version of ["1.5-dev22-1a34d57", "1.5-dev19", "1.4.27", "1.3.26"])
     it(`${version}: disable and enable`, () =>
-      assert.deepEqual(told(version), [
+      assert.deepEqual(plannedFor(version), [
         "disable server atomic-openshift-api/master3",
         "disable server atomic-openshift-api/master3",
         "enable server atomic-openshift-api/master3",
@@ -276,7 +279,7 @@ describe("what haproxy is told", () => {
   for (const version of ["1.5.18", "1.5.0", "1.8.4", "1.40.1", "2.6.12-1+deb12u1", "3.0-dev5", "unknown"])
     it(`${version}: its states`, () =>
       assert.deepEqual(
-        told(version),
+        plannedFor(version),
         ["drain", "maint", "ready"].map((state) => `set server atomic-openshift-api/master3 state ${state}`),
       ));
   it("and the plan shows it", () => {
@@ -286,7 +289,7 @@ describe("what haproxy is told", () => {
   it("the seconds that sessions are waited for are the setting's", () =>
     assert.match(planned(world, declared(change, { drain: 7 }), lb1).commands?.[1] ?? "", /, 7 s at most;/));
   it("where nothing can be said at run time, the sessions are waited for behind the reload", () => {
-    const kinds = (step: Balance): string[] => (step.commands ?? []).map((one) => one.replace(/ .*/, ""));
+    const kinds = (step: Balance): string[] => (step.commands ?? []).map((command) => command.replace(/ .*/, ""));
     assert.deepEqual(kinds(planned(world, change, lb1)), ["set", "#", "/usr/sbin/haproxy", "systemctl"]);
     assert.deepEqual(kinds(planned(world, change, lb0)), ["/usr/sbin/haproxy", "systemctl", "#"]);
   });
@@ -353,8 +356,8 @@ describe("names on server lines", () => {
       { aliases },
     );
   it("one that leads to the leaving host alone is dropped", () => {
-    const so = named("Console.example.com", { "console.example.com": ["192.168.55.21"] });
-    const step = planned(so, change);
+    const state = named("Console.example.com", { "console.example.com": ["192.168.55.21"] });
+    const step = planned(state, change);
     assert.deepEqual(step.gone, [api(3)]);
     assert.equal(step.edits[0]?.after, haproxyText(3, false));
   });
@@ -388,18 +391,18 @@ describe("names on server lines", () => {
       },
     ));
   it("one that leads to several that stay is none of its business", () => {
-    const so = withBalancer(
+    const state = withBalancer(
       withMasterConfig(world, lb0, (text) => `${text}\nbackend all\n    server a all.example.com:8443\n`),
       lb0,
       { aliases: { "all.example.com": ["192.168.55.8", "192.168.55.12"] } },
     );
-    const step = planned(so, change);
+    const step = planned(state, change);
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
   });
   it("a host that is declared by name is found by the addresses it has there, and by other names of them", () => {
     const byName: Change = { ...change, leaves: asMasters({ [master(3)]: "m3.example.com" }) };
     const aliases = { "m3.example.com": ["192.168.55.21", "FD00::21"], "c.example.com": ["fd00:0::21"] };
-    const so = withBalancer(
+    const state = withBalancer(
       withMasterConfig(
         world,
         lb0,
@@ -408,13 +411,13 @@ describe("names on server lines", () => {
       lb0,
       { aliases },
     );
-    assert.deepEqual(planned(so, byName).gone, [api(3), { section: "backend all", server: "a" }]);
+    assert.deepEqual(planned(state, byName).gone, [api(3), { section: "backend all", server: "a" }]);
     assert.deepEqual(
-      new Set(identityAtBalancer(factsOf(so), master(3), byName).addresses),
+      new Set(identityAtBalancer(factsOf(state), master(3), byName).addresses),
       new Set(["m3.example.com", "192.168.55.21", "fd00:0:0:0:0:0:0:21", "c.example.com"]),
     );
     assert.equal(
-      stepOf(withBalancer(so, lb0, { aliases: {}, config: factsOf(world).config, stats: [] }), byName),
+      stepOf(withBalancer(state, lb0, { aliases: {}, config: factsOf(world).config, stats: [] }), byName),
       undefined,
       "without them nothing tells that it is that host",
     );
@@ -430,28 +433,28 @@ describe("only API lines go out for a restart; all lines go with the host", () =
     ...[0, 1, 3].map((n) => `    server a${n} ${masterAddress(n)} check`),
     "",
   ].join("\n");
-  const so = withMasterConfig(
+  const state = withMasterConfig(
     withMasterConfig(world, lb0, (text) => text + more),
     lb1,
     (text) => text + more,
   );
   it("dropHost takes every port", () =>
-    assert.deepEqual(planned(so, change).gone, [
+    assert.deepEqual(planned(state, change).gone, [
       api(3),
       { section: "backend etcd", server: "e3" },
       { section: "backend any", server: "a3" },
     ]));
   it("UP is asked of API lines", () =>
     assert.deepEqual(
-      planned(so, change).up.map(({ server }) => server),
+      planned(state, change).up.map(({ server }) => server),
       ["master0", "a0", "master1", "a1", "master2"],
     ));
   it("drained for a restart: port 8443 and no port", () => {
     assert.equal(
-      describeTakeOut(so, lb1, master(0), change),
+      describeTakeOut(state, lb1, master(0), change),
       "set server atomic-openshift-api/master0 state drain; set server any/a0 state drain",
     );
-    const facts = factsOf(so, lb1);
+    const facts = factsOf(state, lb1);
     assert.deepEqual(
       apiLines(facts.config, identityAtBalancer(facts, master(0), change)).map(({ server }) => server),
       ["master0", "a0"],
@@ -535,8 +538,8 @@ describe("out of service", () => {
   });
   it("a killed run's master is put back before anything else", () => {
     const settled = [0, 1, 2].reduce(
-      (so, n) =>
-        withMaster(so, master(n), ({ files }) => ({
+      (state, n) =>
+        withMaster(state, master(n), ({ files }) => ({
           files: {
             ...(files.masterConfig && {
               masterConfig: fileFactsOf(
@@ -551,7 +554,7 @@ describe("out of service", () => {
       status("DRAIN"),
     );
     assert.deepEqual(
-      planMasterConfig(settled, change).map((one) => `${one.do} ${one.host} ${one.title}`),
+      planMasterConfig(settled, change).map((step) => `${step.do} ${step.host} ${step.title}`),
       [`put-back ${lb0} put ${master(1)} back into the pools`],
     );
   });

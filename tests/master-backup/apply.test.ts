@@ -1,6 +1,6 @@
 /**
  * Archives through a throw-away sshd on this machine: odd trees, full disks, broken links, hostile hosts, retention, encryption. What a master really holds is
- * in backup.test.ts, on the lab.
+ * in tests/lab/backups.ts, on the lab.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -87,19 +87,19 @@ const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } 
   ...over,
 });
 const namesIn = (folder: string, run: string): string[] =>
-  existsSync(folder) ? readdirSync(folder).filter((one) => one.includes(run)) : [];
+  existsSync(folder) ? readdirSync(folder).filter((name) => name.includes(run)) : [];
 /** Names of a run, on the host and here. */
 const leftOf = (run: string) => [...namesIn(join(there, name), run), ...namesIn(join(here, name), run)];
 const manifest = (archive: string) =>
   JSON.parse(readFileSync(manifestPath(archive), "utf8")) as Record<string, unknown> & { entries: ArchiveEntry[] };
 
 /** The host with its scripts or its streams changed on the way. */
-const meddled = (o: { run?: (s: string) => string; stream?: (s: string) => string }): RemoteHost => ({
+const meddled = (options: { run?: (s: string) => string; stream?: (s: string) => string }): RemoteHost => ({
   name,
   address: host.address,
-  run: (s, r) => host.run((o.run ?? String)(s), r),
-  ask: (s, r) => host.ask((o.run ?? String)(s), r),
-  stream: (s, r) => host.stream((o.stream ?? String)(s), r),
+  run: (s, r) => host.run((options.run ?? String)(s), r),
+  ask: (s, r) => host.ask((options.run ?? String)(s), r),
+  stream: (s, r) => host.stream((options.stream ?? String)(s), r),
   hold: (s, r) => host.hold(s, r),
 });
 
@@ -131,16 +131,16 @@ print("\\n".join(sorted(rows)))`,
 
 describe("an archive", () => {
   test("equals the tree: odd names, owners, modes, links, holes, attributes; sockets are told, not fatal", async () => {
-    const said: string[] = [];
+    const lines: string[] = [];
     const content = { paths: [tree, hole], noted: [join(tree, "missing")], packages: false };
-    const record = await takeArchive(host, order("odd", { said, content }));
+    const record = await takeArchive(host, order("odd", { said: lines, content }));
     assert.ok(record.bytes < 200_000, "a hole takes no room, not even that of packed zeros");
     const out = join(root, "out");
     mkdirSync(out);
     execFileSync("tar", ["-xpzf", record.archive, "-C", out, "--numeric-owner", "--xattrs", "--xattrs-include=*"]);
-    for (const one of [tree, hole]) assert.equal(walk(join(out, one)), walk(one));
+    for (const path of [tree, hole]) assert.equal(walk(join(out, path)), walk(path));
     rmSync(out, { recursive: true });
-    assert.match(said.join("\n"), /socket: socket ignored/);
+    assert.match(lines.join("\n"), /socket: socket ignored/);
     assert.deepEqual(manifest(record.archive)["absent"], [join(tree, "missing")]);
   });
 
@@ -157,26 +157,26 @@ describe("an archive", () => {
     );
     assert.deepEqual(readFileSync(record.path), readFileSync(record.archive));
     assert.equal(await archiveState(record), "there");
-    const told = manifest(record.archive);
-    assert.equal(told["sha256"], record.sha256);
-    assert.equal(told["machineId"], readFileSync("/etc/machine-id", "utf8").trim());
-    assert.equal((told["restore"] as string[]).length, 5);
-    assert.equal(told["files"], record.files);
-    const inTree = (path: string) => told.entries.find((entry) => entry.path === `${tree.slice(1)}/${path}`);
-    const sparse = told.entries.find((entry) => entry.path === join(hole, "sparse").slice(1));
+    const fields = manifest(record.archive);
+    assert.equal(fields["sha256"], record.sha256);
+    assert.equal(fields["machineId"], readFileSync("/etc/machine-id", "utf8").trim());
+    assert.equal((fields["restore"] as string[]).length, 5);
+    assert.equal(fields["files"], record.files);
+    const inTree = (path: string) => fields.entries.find((entry) => entry.path === `${tree.slice(1)}/${path}`);
+    const sparse = fields.entries.find((entry) => entry.path === join(hole, "sparse").slice(1));
     assert.equal(sparse?.size, 2 ** 27);
     assert.equal(sparse.sha256, execFileSync("sha256sum", [join(hole, "sparse")], { encoding: "utf8" }).slice(0, 64));
     assert.deepEqual([inTree("real/s")?.mode, inTree("real/s")?.uid, inTree("hard")?.type], ["4750", 1234, "link"]);
     assert.equal(inTree("dangling")?.target, "../nowhere/else");
-    assert.ok((told["tools"] as string[]).some((tool) => tool.startsWith("tar: tar (GNU tar)")));
-    assert.ok(Number(told["packages"]) > 50);
+    assert.ok((fields["tools"] as string[]).some((tool) => tool.startsWith("tar: tar (GNU tar)")));
+    assert.ok(Number(fields["packages"]) > 50);
     // serials of certificate authorities are told only where they belong
-    assert.deepEqual(told["serials"], {});
+    assert.deepEqual(fields["serials"], {});
   });
 
   test("keeps what the file system calls a link to another folder, with what is behind it", async () => {
-    const o = order("behind", { content: { paths: [join(tree, "link")], noted: [], packages: false } });
-    const entries = manifest((await takeArchive(host, o)).archive).entries.map((entry) => entry.path);
+    const options = order("behind", { content: { paths: [join(tree, "link")], noted: [], packages: false } });
+    const entries = manifest((await takeArchive(host, options)).archive).entries.map((entry) => entry.path);
     assert.ok(entries.includes(`${tree.slice(1)}/link`) && entries.includes(`${tree.slice(1)}/real/s`));
   });
 
@@ -214,17 +214,17 @@ describe("an archive", () => {
       // without a process for each byte: it must be quicker than tar
       `cd ${moving}; while :; do for n in 1 2 3 4 5 6 7 8 9; do printf x >>log; done; set -- file-*; rm -f "$1"; done`,
     ]);
-    const said: string[] = [];
+    const lines: string[] = [];
     try {
       const record = await takeArchive(
         host,
-        order("moving", { said, content: { paths: [moving], noted: [], packages: false } }),
+        order("moving", { said: lines, content: { paths: [moving], noted: [], packages: false } }),
       );
       assert.equal(await archiveState(record), "there");
     } finally {
       writer.kill("SIGKILL");
     }
-    assert.match(said.join("\n"), /file changed as we read it|removed before we read it/);
+    assert.match(lines.join("\n"), /file changed as we read it|removed before we read it/);
   });
 });
 
@@ -234,7 +234,7 @@ const halting = (script: string) => script.replace("| copy", "| { head -c 200000
 const underWay = (run: string) =>
   waitUntil(() =>
     [join(there, name), join(here, name)].every((folder) =>
-      namesIn(folder, run).some((one) => one.endsWith(".part") && statSync(join(folder, one)).size > 0),
+      namesIn(folder, run).some((name) => name.endsWith(".part") && statSync(join(folder, name)).size > 0),
     ),
   );
 
@@ -297,9 +297,9 @@ describe("what cannot be trusted gets no final name", () => {
     const shouting = meddled({
       stream: (s) => s.replace("head -n 40", "printf 'note \\033[2Jgone\\n' >&2; head -n 40"),
     });
-    const said: string[] = [];
-    await takeArchive(shouting, order("shouting", { said }));
-    assert.match(said.join("\n"), /\\x1b\[2Jgone/);
+    const lines: string[] = [];
+    await takeArchive(shouting, order("shouting", { said: lines }));
+    assert.match(lines.join("\n"), /\\x1b\[2Jgone/);
   });
 
   test("the link breaks in the middle of the stream: no final name, and the next run completes and clears up", async () => {
@@ -307,14 +307,14 @@ describe("what cannot be trusted gets no final name", () => {
     mkdirSync(big);
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
     const slow = meddled({ stream: halting });
-    const o = (run: string) => order(run, { content: { paths: [big], noted: [], packages: false } });
-    const taking = takeArchive(slow, o("broken"));
+    const oc = (run: string) => order(run, { content: { paths: [big], noted: [], packages: false } });
+    const taking = takeArchive(slow, oc("broken"));
     await Promise.all([
       assert.rejects(taking, /connection was lost/),
       underWay("broken").then(() => sshd.cutConnections()),
     ]);
     assert.deepEqual(namesIn(join(here, name), "broken"), []);
-    const record = await takeArchive(host, o("mended"));
+    const record = await takeArchive(host, oc("mended"));
     assert.equal(await archiveState(record), "there");
     assert.deepEqual(leftOf("broken"), []);
     rmSync(big, { recursive: true });
@@ -341,11 +341,11 @@ describe("killed with -9 in the middle of the stream", () => {
     await underWay("killed");
     child.kill("SIGKILL");
     await ended;
-    const isPart = (one: string) => /\.(part|work)$/.test(one);
+    const isPart = (part: string) => /\.(part|work)$/.test(part);
     const left = leftOf("killed");
     assert.ok(left.length >= 2, `killed too early or too late: ${left.join(", ")}`);
     assert.deepEqual(
-      left.filter((one) => !isPart(one)),
+      left.filter((name) => !isPart(name)),
       [],
     );
     const record = await takeArchive(host, order("after-kill", over));
@@ -367,7 +367,7 @@ describe("full disks", () => {
     mkdirSync(noise);
     writeFileSync(join(noise, "file"), randomBytes(6_000_000));
   });
-  const o = (run: string, over: Partial<ArchiveOptions>) =>
+  const oc = (run: string, over: Partial<ArchiveOptions>) =>
     order(run, { content: { paths: [noise], noted: [], packages: false }, ...over });
 
   test("of the host: asked first, and told with numbers", { skip }, async () => {
@@ -375,14 +375,14 @@ describe("full disks", () => {
     small(directory, 9);
     try {
       await assert.rejects(
-        takeArchive(host, o("full-there", { directory })),
+        takeArchive(host, oc("full-there", { directory })),
         /KiB free, twice the need of \d+ KiB is wanted/,
       );
       // somebody else fills it meanwhile
       const hurried = meddled({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
       execFileSync("sh", ["-c", `head -c 7000000 /dev/zero >${directory}/other`]);
       await assert.rejects(
-        takeArchive(hurried, o("fills-there", { directory })),
+        takeArchive(hurried, oc("fills-there", { directory })),
         /writing .*\.part failed; is its disk full\?/,
       );
       assert.deepEqual(readdirSync(join(directory, name)), []);
@@ -399,7 +399,7 @@ describe("full disks", () => {
       const archive = join(root, "small-here");
       small(archive, 30);
       try {
-        await assert.rejects(takeArchive(host, o("full-here", { archive })), (error) => {
+        await assert.rejects(takeArchive(host, oc("full-here", { archive })), (error) => {
           assert.ok(error instanceof Refusal, String(error));
           assert.match(error.message, /free, twice its .* and a reserve of 67 MB wanted/);
           return true;
@@ -415,7 +415,7 @@ describe("full disks", () => {
           },
         });
         await assert.rejects(
-          takeArchive(meanwhile, o("fills-here", { archive })),
+          takeArchive(meanwhile, oc("fills-here", { archive })),
           /this machine's disk is filling up: less than 67 MB are left/,
         );
         assert.deepEqual(readdirSync(join(archive, name)), []);
@@ -437,7 +437,7 @@ describe("retention", () => {
     );
   const kept = (folder: string) =>
     readdirSync(join(folder, name))
-      .filter((one) => /^master-1.*-12000\d-00000\d\.tar\.gz$/.test(one))
+      .filter((name) => /^master-1.*-12000\d-00000\d\.tar\.gz$/.test(name))
       .sort();
 
   test("keeps the newest of our own complete, verified ones; whatever else is there is neither counted nor touched", async () => {
@@ -448,26 +448,27 @@ describe("retention", () => {
       `other-${name}-20261124-120000-000000.tar.gz`,
       `${name}-20261124-120009-00000g.tar.gz`,
     ];
-    for (const folder of [there, here]) for (const one of foreign) writeFileSync(join(folder, name, one), "x");
+    for (const folder of [there, here]) for (const entry of foreign) writeFileSync(join(folder, name, entry), "x");
     const bare = join(here, name, `${name}-20261124-120009-000009.tar.gz`);
     writeFileSync(bare, "newer, and of no manifest");
     const second = await take(2);
     appendFileSync(second.archive, "altered");
     await take(3);
-    const said: string[] = [];
-    const fourth = await take(4, { say: (text) => said.push(text) });
-    assert.match(said.join("\n"), /2 are kept: removed/);
+    const lines: string[] = [];
+    const fourth = await take(4, { say: (text) => lines.push(text) });
+    assert.match(lines.join("\n"), /2 are kept: removed/);
     // on the host what has a final name was verified when it got it: the newest two; here the altered one does not count
     assert.deepEqual(
       kept(there),
       [3, 4].map((n) => `${name}-20261124-${run(n)}.tar.gz`),
     );
-    const archives = kept(here).filter((one) => !bare.endsWith(one));
+    const archives = kept(here).filter((name) => !bare.endsWith(name));
     assert.deepEqual(
       archives,
       [2, 3, 4].map((n) => `${name}-20261124-${run(n)}.tar.gz`),
     );
-    for (const folder of [there, here]) for (const one of foreign) assert.ok(existsSync(join(folder, name, one)), one);
+    for (const folder of [there, here])
+      for (const entry of foreign) assert.ok(existsSync(join(folder, name, entry)), entry);
     assert.ok(existsSync(bare));
     assert.equal(await archiveState(fourth), "there");
     const last = await take(5, { keep: 1 });

@@ -11,9 +11,9 @@ const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 const led = (controllers: Record<string, string>): World => withCluster(world, { controllers });
 
 describe("APIs restart", () => {
-  const restarts = (so: World) =>
-    planMasterConfig(so, change).flatMap((step) => (step.do === "restart-master" ? [step] : []));
-  const order = (so: World): string[] => restarts(so).map(({ host }) => host);
+  const restarts = (state: World) =>
+    planMasterConfig(state, change).flatMap((step) => (step.do === "restart-master" ? [step] : []));
+  const order = (state: World): string[] => restarts(state).map(({ host }) => host);
 
   it("first where no controllers lead, last where most do", () => {
     assert.deepEqual(
@@ -33,13 +33,13 @@ describe("APIs restart", () => {
   });
   it("as they are declared, where nobody knows who leads, or one that leaves does: that is told", () => {
     const declared = [master(0), master(1), master(2)];
-    for (const so of [
+    for (const state of [
       { ...world, cluster: { unreachable: "no route" } },
       led({}),
       led({ "kube-scheduler": master(3) }),
     ])
-      assert.deepEqual(order(so), declared);
-    const on = (so: World) => masterConfig.brief(planMasterConfig(so, change), so, change).on;
+      assert.deepEqual(order(state), declared);
+    const on = (state: World) => masterConfig.brief(planMasterConfig(state, change), state, change).on;
     assert.match(on(led({ "kube-scheduler": master(3) })), /one by one, their leader last, out of/);
     assert.match(on(led({ "kube-scheduler": master(0) })), /^master-1, master-2, master-0, one by one, out of/);
   });

@@ -28,8 +28,8 @@ beforeEach(() => {
 });
 afterEach(() => connections.close());
 
-const until = async (so: () => boolean): Promise<void> => {
-  for (let tries = 0; !so(); tries++) {
+const until = async (holds: () => boolean): Promise<void> => {
+  for (let tries = 0; !holds(); tries++) {
     assert.ok(tries < 500, "it did not come to that");
     await new Promise((resolve) => setTimeout(resolve, 20));
   }

@@ -108,9 +108,9 @@ class Played {
   async run(
     name: string,
     script: string,
-    o: CommandOptions,
+    options: CommandOptions,
   ): Promise<{ code: number; stdout: string; bytes?: Buffer }> {
-    const { what } = o;
+    const { what } = options;
     if (what === "asking the cluster") return { code: 0, stdout: this.#cluster() };
     if (what === "asking for the disruption budgets") return { code: 0, stdout: this.#budgetsNow() };
     if (what.startsWith("looking at")) return { code: 0, stdout: this.#balancer(name) };
@@ -118,8 +118,8 @@ class Played {
     if (what.startsWith("reading")) return { code: 0, stdout: "", bytes: this.#read(name) };
     this.told.push(`${name}: ${what}`);
     if (what.startsWith("draining")) {
-      assert.ok(typeof o.stdin === "function", "its input must stay open");
-      const alive = o.stdin();
+      assert.ok(typeof options.stdin === "function", "its input must stay open");
+      const alive = options.stdin();
       const ended = new Promise<void>((resolve) => alive.resume().once("end", resolve));
       return this.drains(ended);
     }
@@ -127,7 +127,7 @@ class Played {
     if (/^making .* schedulable again$/.test(what)) this.cordoned = false;
     if (what.startsWith("deleting")) this.left = this.deletes(script);
     if (what.startsWith("loading")) return this.reload(name);
-    if (what.startsWith("replacing")) return this.#replace(name, script, o);
+    if (what.startsWith("replacing")) return this.#replace(name, script, options);
     return { code: 0, stdout: "" };
   }
   #read(name: string): Buffer {
@@ -151,10 +151,10 @@ class Played {
       permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
       look: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
       host: (name: string, address: string) => {
-        const run = async (script: string, o: CommandOptions) => ({
+        const run = async (script: string, options: CommandOptions) => ({
           stderr: "",
           took: 1,
-          ...(await this.run(name, script, o)),
+          ...(await this.run(name, script, options)),
         });
         return { name, address, ask: run, run };
       },
@@ -182,7 +182,7 @@ async function carriedOut(played: Played, of: Change): Promise<void> {
   }
 }
 const planned = (played: Played, of: Change): AppliedDrain => {
-  const step = planDrain(played.world, of).find((one) => one.do === "drain");
+  const step = planDrain(played.world, of).find((step) => step.do === "drain");
   return step ?? assert.fail("no drain is planned");
 };
 
@@ -279,20 +279,20 @@ describe("pods that have ended", () => {
 
 describe("a blocked drain, where everything is left", () => {
   it("names pod, budget and numbers, where the master stands, how to go on and how to go back; it writes nothing more", async () => {
-    const told = await failureInNoTime(() => carriedOut(playedCluster, change));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
     assert.match(
-      told,
+      message,
       /^draining master-3\.example\.com is blocked after 30\d s; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\); etcd was not touched, and nothing that comes later was done\.$/m,
     );
     assert.match(
-      told,
+      message,
       /^master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable, as openshift-masters:drain\.blocked \(leave\) says\.$/m,
     );
     assert.match(
-      told,
+      message,
       /^To go on: remove what blocks and run `pulumi up` again\. To keep master-3\.example\.com: oc adm uncordon master-3\.example\.com; then put its server lines back on lb-0\.example\.com, lb-1\.example\.com .*; then put its line back into openshift-masters:masters/m,
     );
-    assert.match(told, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
+    assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
     assert.deepEqual(playedCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
   });
   it("half drained: only what is left is named", async () => {
@@ -301,27 +301,27 @@ describe("a blocked drain, where everything is left", () => {
       playedCluster.left = pods.web1;
       return playedCluster.blocked();
     };
-    const told = await failureInNoTime(() => carriedOut(playedCluster, change));
-    assert.match(told, /still there: demo\/web-1 \(/);
-    assert.doesNotMatch(told.split("\n")[0] ?? "", /web-2/);
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(message, /still there: demo\/web-1 \(/);
+    assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
   });
   it("that fails at once is not called blocked after 300 s; what oc says is escaped and bounded", async () => {
     playedCluster.budgets = ["demo|web", "demo|all"];
     playedCluster.drains = () =>
       Promise.resolve({ code: 1, stdout: `${"x\n".repeat(5000)}error: \x1b[2J${"y".repeat(5000)}\n` });
-    const told = await failureInNoTime(() => carriedOut(playedCluster, change));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
     assert.match(
-      told,
+      message,
       /^draining master-3\.example\.com failed after \d s; still there: demo\/web-1 \(the budgets demo\/web and demo\/all select it, which the eviction API refuses for ever\)/,
     );
-    assert.match(told, /\\x1b\[2J/);
-    assert.ok(told.length < 4000, `${told.length}`);
+    assert.match(message, /\\x1b\[2J/);
+    assert.ok(message.length < 4000, `${message.length}`);
   });
   it("a pod that is back there, or never goes, is no success", async () => {
     playedCluster.drains = () => Promise.resolve({ code: 0, stdout: "" });
-    const told = await failureInNoTime(() => carriedOut(playedCluster, change));
-    assert.match(told, /^draining .* failed after 6\d s; still there: demo\/web-1/);
-    assert.match(told, /nothing left to move on master-3\.example\.com: not so after 6\d s/);
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(message, /^draining .* failed after 6\d s; still there: demo\/web-1/);
+    assert.match(message, /nothing left to move on master-3\.example\.com: not so after 6\d s/);
   });
   it("a lost connection: what is known is asked anew and told", async () => {
     playedCluster.drains = () =>
@@ -333,9 +333,9 @@ describe("a blocked drain, where everything is left", () => {
           seen: "the connection was lost (ECONNRESET)",
         }),
       );
-    const told = await failureInNoTime(() => carriedOut(playedCluster, change));
-    assert.match(told, /still there: demo\/web-1/);
-    assert.match(told, /the connection was lost \(ECONNRESET\); how much of it was done is unknown/);
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(message, /still there: demo\/web-1/);
+    assert.match(message, /the connection was lost \(ECONNRESET\); how much of it was done is unknown/);
   });
   it("a lost answer: nothing is left over there, so it was done, and nobody is told to drain again", async () => {
     playedCluster.drains = () => {
@@ -379,18 +379,18 @@ describe("a blocked drain, where what was taken is put back", () => {
   const of = withBlockedDrain("put-back");
 
   it("schedulable again, and the very lines back in every pool, proved; then the next run takes them out again", async () => {
-    const told = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.deepEqual(
       [...playedCluster.files],
       [lb0, lb1].map((lb) => [lb, haproxyText(4, lb === lb1)]),
     );
     assert.equal(playedCluster.cordoned, false);
-    assert.match(told, /^draining .* is blocked after 30\d s; still there: demo\/web-1 .*etcd was not touched/);
-    assert.match(told, /^master-3\.example\.com is schedulable again\.$/m);
+    assert.match(message, /^draining .* is blocked after 30\d s; still there: demo\/web-1 .*etcd was not touched/);
+    assert.match(message, /^master-3\.example\.com is schedulable again\.$/m);
     for (const lb of [lb0, lb1])
-      assert.match(told, new RegExp(`^${lb}: ${node} is back in its pools, proved UP\\.$`, "m"));
+      assert.match(message, new RegExp(`^${lb}: ${node} is back in its pools, proved UP\\.$`, "m"));
     assert.deepEqual(
-      playedCluster.told.filter((one) => /(?:loading|schedulable again)/.test(one)),
+      playedCluster.told.filter((message) => /(?:loading|schedulable again)/.test(message)),
       [
         `${master(0)}: making ${node} schedulable again`,
         ...[lb0, lb1].map((lb) => `${lb}: loading and proving haproxy`),
@@ -417,55 +417,55 @@ describe("a blocked drain, where what was taken is put back", () => {
   });
   it("a Node that was unschedulable before this run stays so, and that is said", async () => {
     playedCluster.cordoned = true;
-    const told = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.cordoned, true);
-    assert.match(told, /^master-3\.example\.com stays unschedulable, as it was before this run/m);
+    assert.match(message, /^master-3\.example\.com stays unschedulable, as it was before this run/m);
   });
   it("one load balancer that cannot: the other is put back all the same, and which is which is said", async () => {
     playedCluster.reload = (lb) =>
       lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
-    const told = await failureInNoTime(() => carriedOut(playedCluster, of));
-    assert.match(told, /^lb-0\.example\.com: NOT put back: /m);
-    assert.match(told, /atomic-openshift-api\/master3 is DOWN/);
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.match(message, /^lb-0\.example\.com: NOT put back: /m);
+    assert.match(message, /atomic-openshift-api\/master3 is DOWN/);
     assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
-    assert.match(told, /To keep master-3\.example\.com: put back by hand what is not back, then put the line back/);
-    assert.match(told, /^lb-1\.example\.com: master-3\.example\.com is back in its pools, proved UP\.$/m);
+    assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back, then put the line back/);
+    assert.match(message, /^lb-1\.example\.com: master-3\.example\.com is back in its pools, proved UP\.$/m);
   });
   it("where nothing is remembered nothing is written, and that is said", async () => {
     playedCluster.knownLines = { ...playedCluster.knownLines, [lb0]: {} };
-    const told = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
-      told,
+      message,
       /^lb-0\.example\.com: master-3\.example\.com is NOT put back: where its lines stood is not remembered\. It stays out of its pools; put its lines back by hand\.$/m,
     );
   });
   it("a master whose API does not answer is not put back", async () => {
     playedCluster.apiReady = false;
-    const told = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.deepEqual(
       [...playedCluster.files],
       [lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]),
     );
-    assert.match(told, /is NOT put back: its API is not ready \(\/healthz\/ready: HTTP no answer\)/);
+    assert.match(message, /is NOT put back: its API is not ready \(\/healthz\/ready: HTTP no answer\)/);
   });
   it("pulumi dies while it puts back: nothing more is written, and none of it is told as done", async () => {
     playedCluster.reload = () => {
       playedCluster.dead = true;
       return { code: 0, stdout: "" };
     };
-    const told = await failureInNoTime(() => carriedOut(playedCluster, of));
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.files.get(lb1), haproxyText(3, true));
-    assert.match(told, /^lb-1\.example\.com: NOT put back: pulumi is gone/m);
+    assert.match(message, /^lb-1\.example\.com: NOT put back: pulumi is gone/m);
   });
 });
 
 describe("a Node is deleted only after its member is gone", () => {
   const step =
-    planNodeRemoval(healthyWorld(4, [node]), change).find((one) => one.do === "delete-node") ?? assert.fail();
-  const context = (so: World): StepContext => {
+    planNodeRemoval(healthyWorld(4, [node]), change).find((step) => step.do === "delete-node") ?? assert.fail();
+  const context = (state: World): StepContext => {
     const { session, ...rest } = playedCluster.context();
-    return { ...rest, session: Object.assign(session, { look: () => Promise.resolve({ world: so, change }) }) };
+    return { ...rest, session: Object.assign(session, { look: () => Promise.resolve({ world: state, change }) }) };
   };
   it("refused while etcd has it", async () => {
     assert.match(
@@ -476,7 +476,7 @@ describe("a Node is deleted only after its member is gone", () => {
   });
   it("and while nobody can say whether", async () => {
     const silent = [0, 1, 2].reduce(
-      (so, n) => withMaster(so, master(n), { etcd: undefined, etcdSeen: "no answer" }),
+      (state, n) => withMaster(state, master(n), { etcd: undefined, etcdSeen: "no answer" }),
       playedCluster.world,
     );
     assert.match(await failureInNoTime(() => deleteNode(context(silent), step)), /no master that stays could say/);

@@ -141,10 +141,10 @@ describe("what is not understood is not known", () => {
       /^pods of master-3\.example\.com: the answer was cut off$/,
     ],
   ];
-  for (const [what, stdout, told] of cases)
+  for (const [what, stdout, expected] of cases)
     it(what, () => {
       const found = budgetFacts(stdout, [node]);
-      assert.match("unknown" in found ? found.unknown : "it was understood", told);
+      assert.match("unknown" in found ? found.unknown : "it was understood", expected);
     });
   it("a node that was asked for and did not come back", () =>
     assert.deepEqual(budgetFacts(answer(), [node, other]), { unknown: `pods of ${other}: no answer` }));

@@ -45,8 +45,8 @@ function beginDrainScript(
   );
   return { child, ended };
 }
-const until = async (so: () => boolean): Promise<void> => {
-  for (let tries = 0; !so(); tries++) {
+const until = async (holds: () => boolean): Promise<void> => {
+  for (let tries = 0; !holds(); tries++) {
     assert.ok(tries < 500, "it did not come to that");
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
@@ -205,7 +205,7 @@ describe("the lab's kubectl", { skip: existsSync(kubectl) ? false : "the lab is 
           status(429, "Cannot evict pod as it would violate the pod's disruption budget.", "TooManyRequests"),
         ];
       allowed -= 1;
-      left = left.filter((one) => one !== evicted);
+      left = left.filter((name) => name !== evicted);
       return [201, status(201, "", "")];
     }
     const [, asked] = /\/namespaces\/demo\/pods\/([^/]+)$/.exec(path) ?? [];
@@ -288,7 +288,12 @@ describe("the lab's kubectl", { skip: existsSync(kubectl) ? false : "the lab is 
     assert.deepEqual([...(pods.get(node)?.keys() ?? [])], ["demo/web-0", "demo/web-1"]);
     const labels = pods.get(node)?.get("demo/web-0")?.labels ?? assert.fail("no labels");
     assert.deepEqual(
-      found.map((one) => [one.name, one.allowed, one.wants, selectsPod(one, { namespace: "demo" }, labels)]),
+      found.map((budget) => [
+        budget.name,
+        budget.allowed,
+        budget.wants,
+        selectsPod(budget, { namespace: "demo" }, labels),
+      ]),
       [
         ["web", 0, "minAvailable 2", true],
         ["odd", 0, "minAvailable 2", false],

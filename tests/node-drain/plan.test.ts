@@ -7,21 +7,21 @@ import type { Change, World } from "../../providers/change/world.ts";
 import { rememberedLines } from "../../providers/load-balancer-pool/plan.ts";
 import type { Budget, BudgetFacts, PodLabels } from "../../providers/node-drain/disruption-budgets.ts";
 import { podsLeftInWords, rehearseDrain } from "../../providers/node-drain/drain-rehearsal.ts";
-import { planDrain, planBalancerReturn, nodeStandingInWords, nodeStanding } from "../../providers/node-drain/plan.ts";
+import { nodeStanding, nodeStandingInWords, planBalancerReturn, planDrain } from "../../providers/node-drain/plan.ts";
 import type { PodFacts } from "../../providers/openshift/cluster/facts.ts";
 import { withRole } from "../../providers/openshift/host/roles.ts";
 import { checkSettings } from "../../providers/settings.ts";
 import {
-  worldAfter,
-  settingsWith,
   haproxyText,
   master,
   mastersOf,
   removalPlanOf,
+  settingsWith,
   unreachable,
   withCluster,
-  withMasterConfig,
   withMaster,
+  withMasterConfig,
+  worldAfter,
 } from "../change/world.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 
@@ -55,23 +55,25 @@ const budget = (name: string, over: Partial<Budget> = {}): Budget => ({
 });
 const labelled = (pods: readonly PodFacts[], labels: Record<string, string> = { app: "web" }): Map<string, PodLabels> =>
   new Map(
-    pods.map((one) => [`${one.namespace}/${one.name}`, { labels: new Map(Object.entries(labels)), ending: false }]),
+    pods.map((pod) => [`${pod.namespace}/${pod.name}`, { labels: new Map(Object.entries(labels)), ending: false }]),
   );
 const factsOf = (pods: readonly PodFacts[], ...budgets: Budget[]): BudgetFacts => ({
   budgets,
   pods: new Map([[node, labelled(pods)]]),
 });
-const withPods = (so: World, pods: readonly PodFacts[], ...budgets: Budget[]): World => ({
-  ...withCluster(so, { pods: { [node]: pods } }),
+const withPods = (state: World, pods: readonly PodFacts[], ...budgets: Budget[]): World => ({
+  ...withCluster(state, { pods: { [node]: pods } }),
   budgets: factsOf(pods, ...budgets),
 });
 const full = budget("web", { allowed: 0, desired: 4, wants: "minAvailable 4" });
 const web = [pod("web-1"), pod("web-2")];
-const cordoned = (so: World): World =>
-  withCluster(so, ({ nodes }) => ({ nodes: nodes.map((one) => ({ ...one, unschedulable: one.name === node })) }));
-const withPutBack = (so: Change): Change => ({
-  ...so,
-  settings: { ...so.settings, drain: { timeout: 300, blocked: "put-back" } },
+const cordoned = (state: World): World =>
+  withCluster(state, ({ nodes }) => ({
+    nodes: nodes.map((candidate) => ({ ...candidate, unschedulable: candidate.name === node })),
+  }));
+const withPutBack = (wanted: Change): Change => ({
+  ...wanted,
+  settings: { ...wanted.settings, drain: { timeout: 300, blocked: "put-back" } },
 });
 
 describe("preview rehearses the drain", () => {
@@ -133,16 +135,16 @@ describe("preview rehearses the drain", () => {
   });
   it("a Job that is not over would do again what a deleted pod has done: waited for", () => {
     const part = (phase: string) => pod("sum-1", { owner: "Job", controller: "sum", phase });
-    const told = (phase: string, ...jobs: string[]) => {
-      const so = withPods(world, [part(phase)]);
-      return judge({ ...so, budgets: { ...factsOf([part(phase)]), jobs: new Set(jobs) } }, change, four).passing;
+    const messageFrom = (phase: string, ...jobs: string[]) => {
+      const state = withPods(world, [part(phase)]);
+      return judge({ ...state, budgets: { ...factsOf([part(phase)]), jobs: new Set(jobs) } }, change, four).passing;
     };
-    assert.deepEqual(told("Succeeded", "demo/sum"), [
+    assert.deepEqual(messageFrom("Succeeded", "demo/sum"), [
       "the drain of master-3.example.com would make Jobs do again what is done: demo/sum-1 there succeeded, and a Job that is not over yet counts its pods; " +
         "wait until it is over, or delete them yourself",
     ]);
-    assert.deepEqual(told("Succeeded", "shop/sum", "demo/sum-1"), []);
-    assert.deepEqual(told("Failed", "demo/sum"), []);
+    assert.deepEqual(messageFrom("Succeeded", "shop/sum", "demo/sum-1"), []);
+    assert.deepEqual(messageFrom("Failed", "demo/sum"), []);
   });
   it("an empty selector of policy/v1 selects every pod of its namespace, and is told as such", () =>
     assert.match(
@@ -177,16 +179,16 @@ describe("preview rehearses the drain", () => {
     );
   });
   it("a pod whose labels were not seen beside budgets that may select it is no pod without a budget", () => {
-    const so = { ...withPods(world, web), budgets: factsOf([], full) };
+    const state = { ...withPods(world, web), budgets: factsOf([], full) };
     assert.match(
-      judge(so, change, four).passing.join(),
+      judge(state, change, four).passing.join(),
       /the labels of demo\/web-1, demo\/web-2 were not seen; run this again/,
     );
   });
   it("a host that is gone is not drained, so no budget blocks it", () => {
     const gone = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${node}`] } };
-    const so = unreachable(withPods(world, web, full), node);
-    assert.doesNotMatch(JSON.stringify(judge(so, gone, four)), /the drain (?:of|moves)/);
+    const state = unreachable(withPods(world, web, full), node);
+    assert.doesNotMatch(JSON.stringify(judge(state, gone, four)), /the drain (?:of|moves)/);
   });
   it("what an interrupted run left behind is part of the refusal", () => {
     const out = withMasterConfig(cordoned(withPods(world, web, full)), lb0, () => haproxyText(3, false));
@@ -197,8 +199,8 @@ describe("preview rehearses the drain", () => {
   });
   it("names of many pods are bounded, and control characters are no orders", () => {
     const many = Array.from({ length: 40 }, (_, n) => pod(`web-${n}\x1b[2J`));
-    const [told = ""] = judge(withPods(world, many, full), change, four).passing;
-    assert.match(told, /web-4\\x1b\[2J and 35 more there/);
+    const [message = ""] = judge(withPods(world, many, full), change, four).passing;
+    assert.match(message, /web-4\\x1b\[2J and 35 more there/);
   });
 
   /** The blockers are exactly what the eviction API would refuse. */
@@ -228,9 +230,9 @@ describe("preview rehearses the drain", () => {
             [
               node,
               new Map(
-                podsGiven.map((one) => [
-                  `${one.namespace}/${one.name}`,
-                  { labels: new Map([["app", one.app]]), ending: false },
+                podsGiven.map((pod) => [
+                  `${pod.namespace}/${pod.name}`,
+                  { labels: new Map([["app", pod.app]]), ending: false },
                 ]),
               ),
             ],
@@ -238,22 +240,22 @@ describe("preview rehearses the drain", () => {
         };
         const found = rehearseDrain(node, all, facts);
         const moving = podsGiven.filter(({ kind }) => kind !== "DaemonSet");
-        const over = (one: (typeof podsGiven)[number]) =>
-          budgetsGiven.filter(({ namespace, app }) => namespace === one.namespace && app === one.app);
+        const over = (entry: (typeof podsGiven)[number]) =>
+          budgetsGiven.filter(({ namespace, app }) => namespace === entry.namespace && app === entry.app);
         const key = ({ namespace, name }: { namespace: string; name: string }) => `${namespace}/${name}`;
         assert.deepEqual(
           found.several.map((move) => key(move.pod)),
-          moving.filter((one) => over(one).length > 1).map(key),
+          moving.filter((pod) => over(pod).length > 1).map(key),
         );
-        const covered = (one: (typeof budgetsGiven)[number]) =>
-          moving.filter((some) => over(some).includes(one)).length;
+        const covered = (pod: (typeof budgetsGiven)[number]) =>
+          moving.filter((some) => over(some).includes(pod)).length;
         assert.deepEqual(
           found.blocking.map((held) => key(held.budget)),
-          budgetsGiven.filter((one) => one.allowed === 0 && covered(one) > 0).map(key),
+          budgetsGiven.filter((budget) => budget.allowed === 0 && covered(budget) > 0).map(key),
         );
         assert.deepEqual(
           found.slow.map((held) => key(held.budget)),
-          budgetsGiven.filter((one) => one.allowed > 0 && covered(one) > one.allowed).map(key),
+          budgetsGiven.filter((budget) => budget.allowed > 0 && covered(budget) > budget.allowed).map(key),
         );
       }),
     );
@@ -287,23 +289,23 @@ describe("why pods are still there", () => {
 });
 
 type ExpectedDrain = Step<"drain">;
-const drainStepOf = (so: World, of: Change): ExpectedDrain => {
-  const step = planDrain(so, of).find((one) => one.do === "drain");
+const drainStepOf = (state: World, of: Change): ExpectedDrain => {
+  const step = planDrain(state, of).find((step) => step.do === "drain");
   return step ?? assert.fail("no drain is planned");
 };
 /** The world as the load balancers' checks leave it to the drain. */
-const remembering = (so: World): World => ({
-  ...so,
+const remembering = (state: World): World => ({
+  ...state,
   knownLines: Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(world, change, lb, {})])),
 });
 
 describe("the plan of a drain", () => {
   it("names what holds its pods, its time, and that nothing is put back", () => {
-    const so = {
+    const wanted = {
       ...change,
       settings: checkSettings({ ...settingsWith(withRole(change.stays, "master")), drain: { timeout: 60 } }),
     };
-    const step = drainStepOf(withPods(world, web, budget("web")), so);
+    const step = drainStepOf(withPods(world, web, budget("web")), wanted);
     assert.deepEqual([step.timeout, step.back], [60, undefined]);
     assert.deepEqual(step.commands, [
       "# 2 of them under the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be",
@@ -333,11 +335,11 @@ describe("the plan of a drain", () => {
   });
   it("pods that ended and hold nothing up are the drain's own; all may, while the budgets are not known", () => {
     const ended = [pod("a", { phase: "Succeeded" }), pod("b", { phase: "Failed", namespace: "shop" })];
-    const so = withPods(world, ended);
+    const state = withPods(world, ended);
     const deleted = (of: World) =>
       planDrain(of, change).flatMap((step) => (step.do === "delete-finished" ? (step.commands ?? []).slice(1) : []));
-    assert.deepEqual(deleted(so), []);
-    assert.deepEqual(deleted({ ...so, budgets: { unknown: "EOF" } }), [
+    assert.deepEqual(deleted(state), []);
+    assert.deepEqual(deleted({ ...state, budgets: { unknown: "EOF" } }), [
       "oc delete pod a -n demo",
       "oc delete pod b -n shop",
     ]);
@@ -348,9 +350,9 @@ describe("the plan of a drain", () => {
       [],
     ));
   it("once they are deleted, the plan goes on with the drain", () => {
-    const so = withPods(world, [...web, pod("a", { phase: "Succeeded", localData: true })]);
-    const [cordon = assert.fail(), deletion = assert.fail(), ...rest] = planDrain(so, change);
-    const left = planDrain(worldAfter(worldAfter(so, cordon), deletion), change);
+    const state = withPods(world, [...web, pod("a", { phase: "Succeeded", localData: true })]);
+    const [cordon = assert.fail(), deletion = assert.fail(), ...rest] = planDrain(state, change);
+    const left = planDrain(worldAfter(worldAfter(state, cordon), deletion), change);
     assert.deepEqual(
       left.map((step) => step.title),
       rest.map((step) => step.title),
@@ -370,13 +372,13 @@ describe("the plan of a drain", () => {
   });
   it("the same once the lines are out, since they are remembered; the Node that was cordoned before stays so", () => {
     const out = [lb0, lb1].reduce(
-      (so, lb) => withMasterConfig(so, lb, () => haproxyText(3, lb === lb1)),
+      (state, lb) => withMasterConfig(state, lb, () => haproxyText(3, lb === lb1)),
       cordoned(remembering(world)),
     );
     const step = drainStepOf(out, withPutBack(change));
     assert.equal(step.back?.uncordon, false);
     assert.deepEqual(
-      step.commands?.slice(2).map((one) => one.replace(/ back where.*/, "")),
+      step.commands?.slice(2).map((command) => command.replace(/ back where.*/, "")),
       [
         `#   ${node} stays unschedulable, as it is now`,
         `#   ${lb0}: put master3 (backend atomic-openshift-api) of ${node}`,
@@ -385,7 +387,7 @@ describe("the plan of a drain", () => {
     );
   });
   it("what cannot be put back is told beforehand", () => {
-    const commands = (so: World, of = withPutBack(change)) => (drainStepOf(so, of).commands ?? []).join("\n");
+    const commands = (state: World, of = withPutBack(change)) => (drainStepOf(state, of).commands ?? []).join("\n");
     assert.match(
       commands(world),
       /lb-0\.example\.com: master-3\.example\.com stays out: where its lines stood is not remembered/,
@@ -413,9 +415,9 @@ describe("the plan of a drain", () => {
   });
   it("of several, those that are drained later come back with the one that is blocked, those drained before do not", () => {
     const two = removalPlanOf(5, [3, 4]);
-    const drains = planDrain(two.world, withPutBack(two.change)).filter((one) => one.do === "drain");
+    const drains = planDrain(two.world, withPutBack(two.change)).filter((step) => step.do === "drain");
     assert.deepEqual(
-      drains.map((one) => Object.keys(one.back?.hosts ?? {})),
+      drains.map((drain) => Object.keys(drain.back?.hosts ?? {})),
       [[master(3), master(4)], [master(4)]],
     );
   });
@@ -423,7 +425,7 @@ describe("the plan of a drain", () => {
 
 describe("where a leaving host stands", () => {
   it("in service, half out, and unknown", () => {
-    const words = (so: World) => nodeStandingInWords(nodeStanding(so, change, node));
+    const words = (state: World) => nodeStandingInWords(nodeStanding(state, change, node));
     const out = withMasterConfig(world, lb1, () => haproxyText(3, true));
     assert.equal(words(world), "");
     assert.equal(words(cordoned(out)), `out of the pools of ${lb1} and unschedulable`);
@@ -436,7 +438,7 @@ describe("lines that come back", () => {
   const stays = removalPlanOf(4, []).change;
   const knownLines = rememberedLines(world, change, lb1, {});
   const out = withMasterConfig(world, lb1, () => haproxyText(3, true));
-  const back = (so: World, of = knownLines) => planBalancerReturn(so, stays, lb1, of, [node]);
+  const back = (state: World, of = knownLines) => planBalancerReturn(state, stays, lb1, of, [node]);
 
   it("as the same bytes, every server proved UP", () => {
     const { step = assert.fail("nothing comes back"), missing } = back(out);
@@ -484,9 +486,9 @@ describe("lines that come back", () => {
       /already has a server master3/,
     ],
   ];
-  for (const [what, so, of, why] of refused)
+  for (const [what, state, of, why] of refused)
     it(`not when ${what}, and says so`, () => {
-      const { step, missing } = back(so, of);
+      const { step, missing } = back(state, of);
       assert.equal(step, undefined);
       assert.match(missing[node] ?? "", why);
     });

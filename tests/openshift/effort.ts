@@ -1,4 +1,4 @@
-/** What work costs, for tests that guard its speed on machines that have other things to do. */
+/** Measures processor time, for tests that guard speed on busy machines. */
 
 /**
  * Milliseconds of processor time of the first run that costs less than the limit, or of the cheapest of sixty: neighbours make a run dearer, and never

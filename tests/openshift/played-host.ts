@@ -103,19 +103,19 @@ case $order in ${answers}
   /** The unit's main process, as /proc would show it; gives what systemctl has to print as MainPID. */
   process(
     argv: readonly string[],
-    o: { exe?: string; cwd?: string; environ?: Readonly<Record<string, string>> } = {},
+    options: { exe?: string; cwd?: string; environ?: Readonly<Record<string, string>> } = {},
   ): string {
     const at = this.at("proc");
     rmSync(at, { recursive: true, force: true });
     this.file("proc/cmdline", argv.map((word) => `${word}\0`).join(""));
     this.file(
       "proc/environ",
-      Object.entries(o.environ ?? {})
+      Object.entries(options.environ ?? {})
         .map(([key, value]) => `${key}=${value}\0`)
         .join(""),
     );
-    symlinkSync(o.exe ?? argv[0] ?? "", join(at, "exe"));
-    symlinkSync(o.cwd ?? "/", join(at, "cwd"));
+    symlinkSync(options.exe ?? argv[0] ?? "", join(at, "exe"));
+    symlinkSync(options.cwd ?? "/", join(at, "cwd"));
     return relative("/proc", at);
   }
 
@@ -127,12 +127,12 @@ case $order in ${answers}
       stdio: ["ignore", "pipe", "pipe"],
       timeout: 60_000,
     });
-    const said = { stdout: "", stderr: "" };
+    const answer = { stdout: "", stderr: "" };
     for (const name of ["stdout", "stderr"] as const)
-      child[name].setEncoding("utf8").on("data", (text: string) => (said[name] += text));
+      child[name].setEncoding("utf8").on("data", (text: string) => (answer[name] += text));
     return new Promise((resolve, reject) => {
       child.once("error", reject);
-      child.once("close", (code) => resolve({ code, ...said }));
+      child.once("close", (code) => resolve({ code, ...answer }));
     });
   }
 

@@ -1,8 +1,8 @@
-/** What an administrator copies from a page stands there whole, or not at all: commands, paths and names. */
+/** A page never cuts a command, a path or a name: administrators copy them. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { pageColumns, labelledItems } from "../../providers/pages/layout.ts";
+import { labelledItems, pageColumns } from "../../providers/pages/layout.ts";
 
 const label = "left to you";
 const anyWord = fc.stringMatching(/^[a-z0-9][a-z0-9./:-]{0,90}$/);

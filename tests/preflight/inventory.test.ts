@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
-import { masterAddress, inventoryOfFile, inventoryText, master, mastersOf, removalPlanOf } from "../change/world.ts";
+import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../change/world.ts";
 import { judgeInTexts as judge } from "./judged.ts";
 
 const { world, change } = removalPlanOf(4, [3]);
 const judgedInventory = (text: string, before: Readonly<Record<string, string>> | undefined = mastersOf(4)) =>
-  judge({ ...world, inventory: inventoryOfFile("/h", text) }, change, before).notes.filter((one) =>
-    /template/.test(one),
+  judge({ ...world, inventory: inventoryOfFile("/h", text) }, change, before).notes.filter((message) =>
+    /template/.test(message),
   );
 
 describe("an ansible_host that is a template", () => {

@@ -49,13 +49,13 @@ const refusals = (world: World, change: Change, before: HostAddresses = four) =>
 const adopting = (world: World, change: Change) => allRefused(judge(world, change, undefined));
 /** The sentences are exactly these, in any order. */
 function refused(found: readonly string[], sentences: readonly RegExp[]): void {
-  const told = `\n${found.join("\n")}`;
+  const message = `\n${found.join("\n")}`;
   for (const sentence of sentences)
-    assert.equal(found.filter((one) => sentence.test(one)).length, 1, `${sentence}${told}`);
-  assert.equal(found.length, sentences.length, told);
+    assert.equal(found.filter((message) => sentence.test(message)).length, 1, `${sentence}${message}`);
+  assert.equal(found.length, sentences.length, message);
 }
 const leaseOf = (n: number): string => `the controllers' lease is held by ${master(n)}, which stays`;
-/** What the rehearsed drain of a healthy world's master is told to do. */
+/** The note on the rehearsed drain of a healthy master. */
 const drained = (name: string): string =>
   `${name}: the drain moves 1 pod (default/router-1-abcde) and deletes 1 that ended (default/build-1-build), with logs and local data; it leaves 1 pod of daemon sets and 1 static pod where they are`;
 const pod = (over: object) => ({
@@ -108,8 +108,8 @@ describe("an address that is another host's: told alone, since all else would be
       "the address that is declared for master-2.example.com, 192.168.55.12, is that of master-1.example.com: the cluster has master-2.example.com at 192.168.55.13; correct the address",
     ]));
   it("behind SSH addresses: whoever answers tells who it is", () => {
-    const { [master(1)]: one, [master(2)]: two } = world.hosts;
-    const masters = { ...world.hosts, ...(one && two && { [master(1)]: two, [master(2)]: one }) };
+    const { [master(1)]: first, [master(2)]: two } = world.hosts;
+    const masters = { ...world.hosts, ...(first && two && { [master(1)]: two, [master(2)]: first }) };
     const logIns = { [master(1)]: { sshAddress: "10.0.0.2" } };
     assert.deepEqual(refusals({ ...world, hosts: masters }, { ...change, logIns }), [
       "the host that answers for master-1.example.com at 10.0.0.2 is master-2.example.com, by what it calls itself: the addresses of both are mixed up; correct `address` or `sshAddress`",
@@ -191,10 +191,12 @@ describe("nothing is refused", () => {
   });
   it("a leaving member that never started", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const so = withEtcd(world, ({ members }) => ({
-      members: members.map((one) => (one.id === memberIdOf(3) ? { ...one, name: "", started: false } : one)),
+    const state = withEtcd(world, ({ members }) => ({
+      members: members.map((member) =>
+        member.id === memberIdOf(3) ? { ...member, name: "", started: false } : member,
+      ),
     }));
-    assert.deepEqual(refusals(withMaster(so, master(3), { etcd: undefined }), change), []);
+    assert.deepEqual(refusals(withMaster(state, master(3), { etcd: undefined }), change), []);
   });
 });
 
@@ -379,7 +381,9 @@ describe("one thing wrong: one sentence (4→3)", () => {
     [
       "a survivor that never started",
       withEtcd(world, ({ members }) => ({
-        members: members.map((one) => (one.id === memberIdOf(2) ? { ...one, name: "", started: false } : one)),
+        members: members.map((member) =>
+          member.id === memberIdOf(2) ? { ...member, name: "", started: false } : member,
+        ),
       })),
       /^the etcd member fd422379fda50e48 of master-2\.example\.com has never started: start or remove it first$/,
     ],
@@ -400,32 +404,32 @@ describe("one thing wrong: one sentence (4→3)", () => {
       /^no master that stays could say who the etcd members are, since no member answers there \(master-0.*master-2.*\): repair/,
     ],
   ];
-  for (const [what, so, ...sentences] of cases) it(what, () => refused(refusals(so, change), sentences));
+  for (const [what, state, ...sentences] of cases) it(what, () => refused(refusals(state, change), sentences));
 
   it("two names of one machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
-    const so = withMaster(withMaster(world, master(1), { identity }), master(2), { identity });
-    refused(refusals(so, change), [
+    const state = withMaster(withMaster(world, master(1), { identity }), master(2), { identity });
+    refused(refusals(state, change), [
       /^master-1\.example\.com and master-2\.example\.com are one machine \(machine id feed\): one of the addresses is wrong$/,
     ]);
   });
   it("a survivor and the leaving host are one machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
-    const so = withMaster(withMaster(world, master(1), { identity }), master(3), { identity });
-    refused(refusals(so, change), [/^master-1\.example\.com and master-3\.example\.com are one machine/]);
+    const state = withMaster(withMaster(world, master(1), { identity }), master(3), { identity });
+    refused(refusals(state, change), [/^master-1\.example\.com and master-3\.example\.com are one machine/]);
   });
   it("two members fit one host", () => {
-    const so = withEtcd(world, ({ members }) => ({
-      members: members.map((one) =>
-        one.id === memberIdOf(2) ? { ...one, peerURLs: ["https://192.168.55.12:2380"] } : one,
+    const state = withEtcd(world, ({ members }) => ({
+      members: members.map((member) =>
+        member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
       ),
     }));
-    refused(refusals(so, change), [
+    refused(refusals(state, change), [
       /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, fd422379fda50e48; remove/,
     ]);
   });
   it("two members fit one host, and nobody is told to scale up", () => {
-    const so = withEtcd(world, ({ members }) => ({
+    const state = withEtcd(world, ({ members }) => ({
       members: [
         ...members,
         {
@@ -438,7 +442,7 @@ describe("one thing wrong: one sentence (4→3)", () => {
         },
       ],
     }));
-    refused(refusals(so, change), [
+    refused(refusals(state, change), [
       /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, abc; remove the wrong one by hand first$/,
     ]);
   });
@@ -470,9 +474,9 @@ describe("pods that are no reason to refuse", () => {
   ];
   for (const [what, over] of cases) it(what, () => assert.deepEqual(refusals(withPods(world, over), change), []));
   it("acknowledged for this host", () => {
-    const so = withPods(world, { owner: "", localData: true });
+    const state = withPods(world, { owner: "", localData: true });
     const named = (host: string) =>
-      refusals(so, changeWithout(4, [3], [`evict-bare-pods:${host}`, `local-data:${host}`]));
+      refusals(state, changeWithout(4, [3], [`evict-bare-pods:${host}`, `local-data:${host}`]));
     assert.deepEqual(named(master(3)), []);
     assert.equal(named(master(2)).length, 2);
   });
@@ -517,8 +521,8 @@ describe("risks", () => {
   });
   it("losing quorum is not to be acknowledged", () => {
     const { world, change } = removalPlanOf(4, [3], [...both, `host-gone:${master(2)}`]);
-    const so = [1, 2, 3].reduce((now, n) => withEtcd(now, { healthy: false }, master(n)), world);
-    assert.ok(refusals(so, change).some((one) => /losing quorum: 1 of 4 members healthy/.test(one)));
+    const state = [1, 2, 3].reduce((now, n) => withEtcd(now, { healthy: false }, master(n)), world);
+    assert.ok(refusals(state, change).some((message) => /losing quorum: 1 of 4 members healthy/.test(message)));
   });
   it("in words", () => {
     const of = (members: number, healthy = members): QuorumState => {
@@ -536,18 +540,18 @@ describe("risks", () => {
 describe("every reason at once", () => {
   it("ten things wrong, ten and more sentences, each once", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    let so = withMaster(world, master(0), {
+    let state = withMaster(world, master(0), {
       readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" },
       freeForBackup: 1,
     });
-    so = withBalancer(unreachable(so, lb0), lb1, { active: false });
-    so = withCluster(withEtcd(so, { alarms: [{ memberId: memberIdOf(0), alarm: "NOSPACE" }] }), {
+    state = withBalancer(unreachable(state, lb0), lb1, { active: false });
+    state = withCluster(withEtcd(state, { alarms: [{ memberId: memberIdOf(0), alarm: "NOSPACE" }] }), {
       unknown: ["nodes: x"],
     });
-    so = withMaster(so, master(1), { unreadable: ["flanneld is no readable file"] });
-    so = withMaster(so, master(2), { authority: holdsSpoilt });
-    so = withMaster({ ...so, inventory: { unreachable: "ENOENT" } }, master(0), { authority: [] });
-    const found = refusals(so, change, mastersOf(3));
+    state = withMaster(state, master(1), { unreadable: ["flanneld is no readable file"] });
+    state = withMaster(state, master(2), { authority: holdsSpoilt });
+    state = withMaster({ ...state, inventory: { unreachable: "ENOENT" } }, master(0), { authority: [] });
+    const found = refusals(state, change, mastersOf(3));
     refused(found, [
       /API of master-0/,
       /master-0.*make room/,
@@ -591,7 +595,7 @@ describe("the direction", () => {
 describe("adoption", () => {
   const { world, change } = removalPlanOf(4, []);
   const fifth = changeWithout(5, []);
-  const adopt = (so: World) => adopting(so, change);
+  const adopt = (state: World) => adopting(state, change);
   it("no Node object", () =>
     refused(adopt(withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(1)) }))), [
       /^master-1\.example\.com is declared and has no Node object: register its node first$/,
@@ -617,11 +621,11 @@ describe("adoption", () => {
       ],
     ));
   it("not in the inventory", () => {
-    const so = { ...world, inventory: inventoryOfFile("/h", inventoryText(3)) };
-    refused(adopt(so), [
+    const state = { ...world, inventory: inventoryOfFile("/h", inventoryText(3)) };
+    refused(adopt(state), [
       /^master-3\.example\.com is declared and not in \[masters\] of the inventory \(this machine: \.\/hosts\)$/,
     ]);
-    const later = judge(so, change, four);
+    const later = judge(state, change, four);
     assert.deepEqual(later.refusals, []);
     assert.match(later.notes.join("\n"), /^master-3\.example\.com is declared and not in \[masters\]/m);
   });
@@ -637,10 +641,10 @@ describe("adoption", () => {
     assert.deepEqual(refusals({ ...world, inventory: inventoryOfFile("/h", text) }, change, undefined), []);
   });
   it("another count in master-config is a note", () => {
-    const so = withFile(world, master(0), "masterConfig", (text) =>
+    const state = withFile(world, master(0), "masterConfig", (text) =>
       swap(swap(text, "masterCount: 4", "masterCount: 3"), "  - https://master-3.example.com:2379\n", ""),
     );
-    const { refusals: none, notes } = judge(so, change, undefined);
+    const { refusals: none, notes } = judge(state, change, undefined);
     assert.deepEqual(none, []);
     assert.ok(notes.includes("master-0.example.com: masterCount is 3, 4 masters are declared"), notes.join("\n"));
     assert.ok(notes.includes("master-0.example.com: etcdClientInfo.urls has 3 entries, 4 masters are declared"));
@@ -653,7 +657,7 @@ describe("adoption", () => {
             ...members,
             ...membersSeen(healthyWorld(4))
               .slice(3)
-              .map((one) => ({ ...one, name: "etcd-3" })),
+              .map((member) => ({ ...member, name: "etcd-3" })),
           ],
         })),
         changeWithout(3, []),
@@ -666,9 +670,9 @@ describe("adoption", () => {
     ]));
   it("an added master that is not a member, has no Node, no line and no address", () => {
     const bare = healthyWorld(4);
-    const so = { ...bare, hosts: { ...bare.hosts, [master(4)]: healthyWorld(5).hosts[master(4)] ?? assert.fail() } };
+    const state = { ...bare, hosts: { ...bare.hosts, [master(4)]: healthyWorld(5).hosts[master(4)] ?? assert.fail() } };
     const found = refusals(
-      withMaster(so, master(4), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
+      withMaster(state, master(4), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
       fifth,
     );
     refused(found, [
@@ -682,16 +686,16 @@ describe("adoption", () => {
   });
   it("drift of the masters that were there before is not refused when one is added", () => {
     const { world: five } = removalPlanOf(5, []);
-    const so = withCluster(five, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(0)) }));
-    assert.deepEqual(refusals(so, fifth), []);
+    const state = withCluster(five, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(0)) }));
+    assert.deepEqual(refusals(state, fifth), []);
   });
 });
 
 describe("the certificate authorities", () => {
   const { world, change } = removalPlanOf(4, [0]);
-  /** What the leaving first master and a survivor hold. */
-  const held = (leaver: MasterFacts["authority"], heir: MasterFacts["authority"]): World =>
-    withMaster(withMaster(world, master(0), { authority: leaver }), master(2), { authority: heir });
+  /** What the leaving first master and a staying one hold. */
+  const held = (leaving: MasterFacts["authority"], heir: MasterFacts["authority"]): World =>
+    withMaster(withMaster(world, master(0), { authority: leaving }), master(2), { authority: heir });
 
   it("the holder leaves: it hands over", () => assert.deepEqual(refusals(world, change), []));
   it("the holder leaves and a survivor has a copy of all of it, or half", () => {
@@ -714,9 +718,9 @@ describe("the certificate authorities", () => {
     ["0x20", "FFFFFFFFFFFFFFFF", false],
   ];
   for (const file of [serialPath, etcdPath])
-    for (const [leaver, heir, good] of cases)
-      it(`${file}: ${leaver} leaves, ${heir || "an empty one"} stays`, () => {
-        const found = refusals(held([authorityFactsAt(file, leaver)], [authorityFactsAt(file, heir)]), change);
+    for (const [leaving, heir, good] of cases)
+      it(`${file}: ${leaving} leaves, ${heir || "an empty one"} stays`, () => {
+        const found = refusals(held([authorityFactsAt(file, leaving)], [authorityFactsAt(file, heir)]), change);
         refused(
           found,
           good
@@ -731,7 +735,7 @@ describe("the certificate authorities", () => {
     assert.deepEqual(
       refusals(
         held(
-          beside.map((one) => authorityFactsAt(one, "0x20")),
+          beside.map((name) => authorityFactsAt(name, "0x20")),
           [],
         ),
         change,
@@ -763,8 +767,8 @@ describe("the certificate authorities", () => {
       ]);
     });
     it("one that a survivor does not trust", () => {
-      const so = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
-      refused(refusals(so, change), [
+      const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
+      refused(refusals(state, change), [
         new RegExp(
           `^OpenShift's CA .* is not the cluster's: found master-0.*ca\\.serial\\.txt, ca\\.crt ${short(ca.openshift)}; /etc/origin/master/ca\\.crt is another on master-3\\.example\\.com \\(${short(foreign)}\\); move`,
         ),
@@ -807,15 +811,15 @@ describe("the certificate authorities", () => {
     });
     it("nobody leaves: noted only", () => {
       const { change: none } = removalPlanOf(4, []);
-      const so = withMaster(world, master(2), { authority: [etcd({ certificate: [foreign] })] });
-      const { refusals: no, notes } = judge(so, none, four);
+      const state = withMaster(world, master(2), { authority: [etcd({ certificate: [foreign] })] });
+      const { refusals: no, notes } = judge(state, none, four);
       assert.deepEqual(no, []);
       refused(notes, [/^etcd 4 members/, /is not one but several/, /is not the cluster's/]);
     });
     it("a holder that is not the first of the inventory: noted", () => {
-      const { world: so, change: last } = removalPlanOf(4, [3]);
+      const { world: state, change: last } = removalPlanOf(4, [3]);
       const { refusals: no, notes } = judge(
-        withMaster(so, master(2), { authority: [authorityFactsAt(etcdPath, "0B")] }),
+        withMaster(state, master(2), { authority: [authorityFactsAt(etcdPath, "0B")] }),
         last,
         four,
       );
@@ -839,7 +843,7 @@ describe("the certificate authorities", () => {
       const { refusals: no, passing, notes, left } = judge(gone, lossy, four);
       assert.deepEqual([...no, ...passing], []);
       assert.ok(
-        notes.some((one) => /^etcd has no certificate authority any more: .* no member can be added/.test(one)),
+        notes.some((message) => /^etcd has no certificate authority any more: .* no member can be added/.test(message)),
       );
       assert.match(left?.join("\n") ?? "", /a new authority for etcd: .*redeploy-ca\.yml/);
     });
@@ -855,7 +859,8 @@ describe("the certificate authorities", () => {
     it("which is told", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
-        notes.filter((one) => /^master-0.* cannot be asked: that .* on master-2.* cannot be told$/.test(one)).length,
+        notes.filter((message) => /^master-0.* cannot be asked: that .* on master-2.* cannot be told$/.test(message))
+          .length,
         2,
       );
     });
@@ -884,7 +889,10 @@ describe("the certificate authorities", () => {
         ));
       it("without the key", () =>
         refused(
-          refusals(withArchives(archivedAuthorityOf(holdsAll.map((one) => ({ ...one, key: false })))), acknowledged),
+          refusals(
+            withArchives(archivedAuthorityOf(holdsAll.map((authority) => ({ ...authority, key: false })))),
+            acknowledged,
+          ),
           lostAuthorities(0),
         ));
       it("of another cluster", () =>
@@ -905,12 +913,12 @@ describe("the certificate authorities", () => {
         assert.deepEqual(refusals(withMaster(old, master(1), { authority: holdsAll }), acknowledged), []);
       });
       it("encrypted: with an identity only", () => {
-        const so = withArchives({ ...archivedAuthorityOf(holdsAll), stored });
-        refused(refusals(so, acknowledged), [
+        const state = withArchives({ ...archivedAuthorityOf(holdsAll), stored });
+        refused(refusals(state, acknowledged), [
           /holds OpenShift's CA .*; archives in \.\/backups\/master-0\.example\.com are encrypted: name .*backup\.identity$/,
           /holds etcd's CA .*backup\.identity$/,
         ]);
-        assert.deepEqual(refusals(so, opened), []);
+        assert.deepEqual(refusals(state, opened), []);
       });
     });
     it("neither etcd nor the cluster knows it any more", () => {
@@ -926,8 +934,8 @@ describe("the certificate authorities", () => {
 describe("what may pass by itself, and nothing else", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const readiness = { ready: false, asked: "/readyz", seen: "HTTP 500" };
-  const status = (so: World, name: string, server: string, now: string) =>
-    withBalancer(so, name, ({ stats }) => ({
+  const status = (state: World, name: string, server: string, now: string) =>
+    withBalancer(state, name, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === server ? { ...row, status: now } : row)),
     }));
   const slow = withMaster(world, master(1), { readiness });
@@ -958,20 +966,20 @@ describe("what may pass by itself, and nothing else", () => {
       /cluster/,
     ],
   ];
-  for (const [what, so, ...told] of cases)
+  for (const [what, state, ...expected] of cases)
     for (const [when, before, asked] of [
       ["later", four, change],
       ["at adoption", undefined, changeWithout(4, [])],
     ] as const)
       it(`${what}, ${when}`, () => {
-        const { refusals: lasting, passing } = judge(so, asked, before);
+        const { refusals: lasting, passing } = judge(state, asked, before);
         assert.deepEqual(lasting, []);
-        refused(passing, told);
+        refused(passing, expected);
       });
   it("well: nothing is waited for", () => assert.deepEqual(judge(world, change, four).passing, []));
   it("the leaving one's API and server are nobody's to wait for", () => {
-    const so = status(withMaster(world, master(3), { readiness }), lb0, "master3", "DOWN");
-    assert.deepEqual(judge(so, change, four).passing, []);
+    const state = status(withMaster(world, master(3), { readiness }), lb0, "master3", "DOWN");
+    assert.deepEqual(judge(state, change, four).passing, []);
   });
   for (const now of ["MAINT", "DRAIN", "NOLB", "no check", "UP 1/2"])
     it(`a survivor in ${now} is not waited for`, () =>
@@ -982,7 +990,7 @@ describe("what may pass by itself, and nothing else", () => {
     refused(passing, [sentences.slow]);
   });
   it("what lasts is no passing matter", () => {
-    for (const so of [
+    for (const state of [
       unreachable(world, master(1)),
       withEtcd(world, { healthy: false }, master(1)),
       withBalancer(world, lb0, { active: false }),
@@ -990,7 +998,7 @@ describe("what may pass by itself, and nothing else", () => {
       { ...world, inventory: { unreachable: "ENOENT" } },
       unreachable(world, master(3)),
     ]) {
-      const { refusals: lasting, passing } = judge(so, change, four);
+      const { refusals: lasting, passing } = judge(state, change, four);
       assert.ok(lasting.length > 0);
       assert.deepEqual(passing, []);
     }
@@ -1005,11 +1013,17 @@ describe("the leaving host is gone", () => {
       withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })),
       ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }),
     );
-    const earlier = (so: World, before: HostAddresses) => refusals(so, changeWithout(4, [3]), before);
+    const earlier = (state: World, before: HostAddresses) => refusals(state, changeWithout(4, [3]), before);
     assert.deepEqual(earlier(forgotten, mastersOf(3)), []);
     assert.equal(earlier(forgotten, four).length, 1);
-    for (const so of [withEtcd(forgotten, { members: membersSeen(whole) }), { ...forgotten, cluster: whole.cluster }])
-      assert.equal(earlier(so, mastersOf(3)).filter((one) => one.includes("leaves and cannot be reached")).length, 1);
+    for (const state of [
+      withEtcd(forgotten, { members: membersSeen(whole) }),
+      { ...forgotten, cluster: whole.cluster },
+    ])
+      assert.equal(
+        earlier(state, mastersOf(3)).filter((message) => message.includes("leaves and cannot be reached")).length,
+        1,
+      );
   });
   it("acknowledged by its name", () =>
     assert.deepEqual(refusals(world, changeWithout(4, [3], [`host-gone:${master(3)}`])), []));
@@ -1017,7 +1031,7 @@ describe("the leaving host is gone", () => {
     refused(refusals(world, changeWithout(4, [3], [`host-gone:${master(2)}`])), [/acknowledge `host-gone:master-3/]));
   it("a survivor cannot be acknowledged to be gone", () => {
     const found = refusals(unreachable(whole, master(2)), changeWithout(4, [3], [`host-gone:${master(2)}`]));
-    assert.ok(found.some((one) => /^master-2\.example\.com cannot be reached/.test(one)));
+    assert.ok(found.some((message) => /^master-2\.example\.com cannot be reached/.test(message)));
   });
 });
 
@@ -1063,8 +1077,8 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
   it("alarms that could not be asked: the member is not healthy", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
-    const so = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
-    refused(refusals(so, change), [
+    const state = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
+    refused(refusals(state, change), [
       /^the etcd member on master-1\.example\.com is not healthy \(Error: context deadline exceeded\): .*; repair it first, or retire/,
     ]);
   });
@@ -1074,8 +1088,13 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
       members: members.slice(0, 3),
       alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }],
     }));
-    for (const so of [half, withMaster(half, master(3), { etcd: undefined, etcdSeen: "nothing listens on port 2379" })])
-      refused(refusals(so, change), [/^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/]);
+    for (const state of [
+      half,
+      withMaster(half, master(3), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
+    ])
+      refused(refusals(state, change), [
+        /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
+      ]);
   });
 });
 
@@ -1095,7 +1114,7 @@ describe("notes", () => {
       ],
     });
   });
-  const notes = (so: World) => judge(so, change, four).notes.join("\n");
+  const notes = (state: World) => judge(state, change, four).notes.join("\n");
   it("a node that cannot be reached", () => {
     assert.match(
       notes(unreachable(world, node0)),
@@ -1110,17 +1129,17 @@ describe("notes", () => {
     ));
   it("a load balancer of kind: command, where an API will be restarted", () => {
     const f5 = { kind: "command" as const, set: "s", verify: "v", apiPort: 8443, environment: {} };
-    const withF5 = (so: Change): Change => ({
-      ...so,
-      settings: { ...so.settings, loadBalancers: { ...so.settings.loadBalancers, f5 } },
+    const withF5 = (wanted: Change): Change => ({
+      ...wanted,
+      settings: { ...wanted.settings, loadBalancers: { ...wanted.settings.loadBalancers, f5 } },
     });
-    const told = /^f5: its own health check must notice when a staying master's API restarts/m;
+    const expected = /^f5: its own health check must notice when a staying master's API restarts/m;
     const judged = judge(world, withF5(change), four);
-    assert.match(judged.notes.join("\n"), told);
+    assert.match(judged.notes.join("\n"), expected);
     assert.deepEqual([judged.refusals, judged.passing], [[], []]);
-    assert.doesNotMatch(notes(world), told);
+    assert.doesNotMatch(notes(world), expected);
     const adopted = removalPlanOf(4, []);
-    assert.doesNotMatch(judge(adopted.world, withF5(adopted.change), four).notes.join("\n"), told);
+    assert.doesNotMatch(judge(adopted.world, withF5(adopted.change), four).notes.join("\n"), expected);
   });
   it("a haproxy that loses connections, and one that does not", () => {
     assert.match(

@@ -30,19 +30,19 @@ const risksIn = (text: string): Set<string> =>
 
 /** The same refusals, each of which has the risks of its text, and a code and subject of its own. */
 export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
-  for (const [at, one] of refusals.entries()) {
-    assert.deepEqual(missingRisks([one]), [...risksIn(one.message)], one.message);
-    for (const other of refusals.slice(0, at)) other.isSameAs(one);
+  for (const [at, refusal] of refusals.entries()) {
+    assert.deepEqual(missingRisks([refusal]), [...risksIn(refusal.message)], refusal.message);
+    for (const other of refusals.slice(0, at)) other.isSameAs(refusal);
   }
   return refusals;
 }
 
 /** Of a whole judgement, or of what a single check says. */
-export function inTexts<Told extends Partial<Judgement>>(told: Told): JudgementInTexts<Told> {
-  const { refusals, passing } = told;
+export function inTexts<Told extends Partial<Judgement>>(reported: Told): JudgementInTexts<Told> {
+  const { refusals, passing } = reported;
   provedRefusals([...(refusals ?? []), ...(passing ?? [])]);
   return {
-    ...told,
+    ...reported,
     ...(refusals && { refusals: refusalTexts(refusals) }),
     ...(passing && { passing: refusalTexts(passing) }),
   } as JudgementInTexts<Told>;

@@ -13,7 +13,7 @@ const { world, change } = removalPlanOf(4, [3]);
 const entry = change.settings.loadBalancers[lb0];
 assert.ok(entry?.kind === "haproxy");
 const at0 = entry;
-const judged = (so: World, wanted: Change = change): JudgementInTexts => judge(so, wanted, four);
+const judged = (state: World, wanted: Change = change): JudgementInTexts => judge(state, wanted, four);
 const lb = (patch: Partial<BalancerFacts>, name = lb0): World => withBalancer(world, name, patch);
 const declared = (more: object): Change => ({
   ...change,
@@ -79,7 +79,7 @@ describe("a unit that runs something else", () => {
 });
 
 describe("what cannot be promised", () => {
-  const notes = (so: World, name = lb0): string[] => judged(so).notes.filter((note) => note.startsWith(name));
+  const notes = (state: World, name = lb0): string[] => judged(state).notes.filter((note) => note.startsWith(name));
   it("workers hand the sockets over: no note", () => assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
   it("no workers, and no socket that hands its listeners over", () =>
     assert.deepEqual(notes(lb({ workers: false })), [
@@ -93,10 +93,10 @@ describe("what cannot be promised", () => {
     assert.equal(notes(commented).length, 1);
   });
   it("workers by the file's own word: no note", () => {
-    const own = withMasterConfig(lb({ workers: false }), lb0, (text) =>
+    const changedWorld = withMasterConfig(lb({ workers: false }), lb0, (text) =>
       swap(text, "    daemon\n", "    master-worker\n"),
     );
-    assert.deepEqual(notes(own), []);
+    assert.deepEqual(notes(changedWorld), []);
   });
   for (const version of ["1.5.18", "1.5-dev22-1a34d57", "1.7.14"])
     it(`${version} cannot reload without a seam, workers or not`, () => {
@@ -153,7 +153,7 @@ describe("a restart must be able to take each master that stays out", () => {
 describe("haproxy's own check", () => {
   it("names every file it was given", () => {
     const files = ["/etc/haproxy/a.cfg", "/etc/haproxy/b.cfg"];
-    const so = withBalancer(world, lb0, ({ config }) => ({
+    const state = withBalancer(world, lb0, ({ config }) => ({
       valid: false,
       validSeen: "[ALERT] b.cfg:3",
       config: new HaproxyConfig(
@@ -163,7 +163,7 @@ describe("haproxy's own check", () => {
         ]),
       ),
     }));
-    assert.deepEqual(judged(so).refusals, [
+    assert.deepEqual(judged(state).refusals, [
       `${lb0}: haproxy does not accept its own configuration ${files.join(", ")} as it is now: [ALERT] b.cfg:3; repair it first`,
     ]);
   });
@@ -174,20 +174,22 @@ describe("a server that was taken out of service at run time", () => {
     withBalancer(withMasterConfig(world, lb1, text), lb1, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status } : row)),
     }));
-  const told = (so: World): string => judged(so).notes.join();
+  const messageFrom = (state: World): string => judged(state).notes.join();
   for (const status of ["MAINT", "DRAIN"])
     it(`${status}: a reload puts it back, and that is told`, () => {
       assert.match(
-        told(with1(status)),
+        messageFrom(with1(status)),
         /lb-1\.example\.com: master1 of backend atomic-openshift-api was taken out of service at run time; a reload puts it back: mark it `disabled` in \/etc\/haproxy\/haproxy\.cfg/,
       );
       assert.deepEqual(judged(with1(status)).refusals, []);
     });
   it("not of one that the file disables, nor of one that is in service", () => {
     assert.doesNotMatch(
-      told(with1("MAINT", (text) => swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled"))),
+      messageFrom(
+        with1("MAINT", (text) => swap(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled")),
+      ),
       /at run time/,
     );
-    assert.doesNotMatch(told(world), /at run time/);
+    assert.doesNotMatch(messageFrom(world), /at run time/);
   });
 });

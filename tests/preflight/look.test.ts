@@ -66,7 +66,7 @@ describe("what is kept beside a file", () => {
     const kept = file('it\'s $(odd) "one".cfg.before-100000-aaaaaa', "then\n");
     symlinkSync(path, join(stackFolder, "link.cfg"));
     assert.deepEqual(
-      asked(join(stackFolder, "link.cfg")).map(({ path: one, text }) => [one, text]),
+      asked(join(stackFolder, "link.cfg")).map(({ path, text }) => [path, text]),
       [[kept, "then\n"]],
     );
   });

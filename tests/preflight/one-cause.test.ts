@@ -5,9 +5,9 @@ import type { World } from "../../providers/change/world.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { allWithRole } from "../../providers/openshift/host/roles.ts";
 import {
+  master,
   masterAddress,
   memberIdOf,
-  master,
   removalPlanOf,
   unreachable,
   withBalancer,
@@ -29,7 +29,7 @@ const withoutApi = (world: World, n: number): World =>
         stats: (stats ?? []).map((row) => (row.server === `master${n}` ? { ...row, status: "DOWN" } : row)),
       })),
     withCluster(world, ({ endpoints }) => ({
-      endpoints: { ...endpoints, addresses: endpoints.addresses.filter((one) => one !== masterAddress(n)) },
+      endpoints: { ...endpoints, addresses: endpoints.addresses.filter((address) => address !== masterAddress(n)) },
     })),
   );
 /** All members were asked, and these did not answer. */
@@ -76,7 +76,7 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
     (world) =>
       surveyed(
         withEtcd(withMaster(world, master(1), noEtcd), ({ members }) => ({
-          members: members.map((one) => (one.id === memberIdOf(1) ? { ...one, started: false } : one)),
+          members: members.map((member) => (member.id === memberIdOf(1) ? { ...member, started: false } : member)),
         })),
         [1],
       ),
@@ -117,9 +117,9 @@ describe("one cause is one reason", () => {
       it(`${what}, of ${count} masters`, () => {
         const { world, change } = removalPlanOf(count, [count - 1], acknowledge);
         const { refusals, passing } = judge(broken(world), change, allWithRole(change, "master"));
-        const told = [...refusals, ...passing];
-        assert.equal(told.length, 1, told.join("\n"));
-        assert.match(told[0] ?? "", reason);
+        const messages = [...refusals, ...passing];
+        assert.equal(messages.length, 1, messages.join("\n"));
+        assert.match(messages[0] ?? "", reason);
       });
 
   it("the broken master itself may be retired", () => {
@@ -134,7 +134,7 @@ describe("one cause is one reason", () => {
     const two = [1, 2].reduce((now, n) => withMaster(now, master(n), noEtcd), world);
     const { refusals } = judge(two, change, allWithRole(change, "master"));
     assert.equal(refusals.length, 3, refusals.join("\n"));
-    assert.ok(refusals.every((one) => !one.includes("instead")));
+    assert.ok(refusals.every((message) => !message.includes("instead")));
     assert.match(refusals.join("\n"), /^losing quorum: 2 of 4 members healthy, quorum needs 3, so no member can be/m);
   });
 });

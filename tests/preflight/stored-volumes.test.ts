@@ -92,17 +92,17 @@ describe("a leaving master that stores data", () => {
       ...(volumes !== undefined && { volumes }),
     };
   };
-  const one = { name: "pv-1", claim: "demo/data", host: leavingMaster, only: false };
+  const volume = { name: "pv-1", claim: "demo/data", host: leavingMaster, only: false };
   const judged = (world: World, acknowledged: readonly string[] = []) =>
     inTexts(checkStoredVolumes(world, changeWithout(4, [3], acknowledged), mastersOf(4)));
 
   it("is refused with the pod and the volumes", () =>
-    assert.deepEqual(judged(storing([one, { ...one, name: "disk", claim: "", only: true }])).refusals, [
+    assert.deepEqual(judged(storing([volume, { ...volume, name: "disk", claim: "", only: true }])).refusals, [
       `${leavingMaster} stores data of the cluster: it runs storage that no drain moves (app-storage/glusterfs-storage-x1), it has the only copy of the volume disk, it has perhaps a replica of the volume pv-1 (demo/data). Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`lost-replicas:${leavingMaster}\``,
     ]));
 
   it("acknowledged: told", () => {
-    const { refusals, notes } = judged(storing([one]), [`lost-replicas:${leavingMaster}`]);
+    const { refusals, notes } = judged(storing([volume]), [`lost-replicas:${leavingMaster}`]);
     assert.deepEqual(refusals, []);
     assert.match(notes?.[0] ?? "", /takes its share of the cluster's storage with it: .*pv-1 \(demo\/data\)/);
   });
@@ -114,7 +114,7 @@ describe("a leaving master that stores data", () => {
     ));
 
   it("whose Node is gone has left already", () => {
-    const world = storing([one]);
+    const world = storing([volume]);
     assert.ok(isReachable(world.cluster));
     const nodes = world.cluster.nodes.filter(({ name }) => name !== leavingMaster);
     assert.deepEqual(checkStoredVolumes({ ...world, cluster: { ...world.cluster, nodes } }, change, mastersOf(4)), {

@@ -24,13 +24,13 @@ const [admin, node, loopback] = [
 ];
 const noLeftovers: HostLeftovers = { named: [], unread: [], cut: "" };
 const staying = [1, 2, 3].map(master);
-const own = (server: string): string => `${server.replaceAll(".", "-")}:8443`;
+const withLine = (server: string): string => `${server.replaceAll(".", "-")}:8443`;
 
 /** A kubeconfig of these servers; the first is the current context's. */
 const kubeconfig = (...servers: string[]): string => `apiVersion: v1
 clusters:
-${servers.map((one) => `- cluster:\n    certificate-authority-data: LS0t\n    server: https://${one}:8443\n  name: ${own(one)}\n`).join("")}contexts:
-${servers.map((one) => `- context:\n    cluster: ${own(one)}\n    user: admin\n  name: ${one}\n`).join("")}current-context: ${servers[0] ?? ""}
+${servers.map((server) => `- cluster:\n    certificate-authority-data: LS0t\n    server: https://${server}:8443\n  name: ${withLine(server)}\n`).join("")}contexts:
+${servers.map((server) => `- context:\n    cluster: ${withLine(server)}\n    user: admin\n  name: ${server}\n`).join("")}current-context: ${servers[0] ?? ""}
 `;
 
 let roots = 0;
@@ -70,7 +70,7 @@ describe("`oc` of the masters that stay", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
     `\`oc\` of a master that stays asks a master that leaves, and this program would lose the cluster half-way: ${admin}:5 on ${all}: ` +
-    `run \`KUBECONFIG=${admin} oc config set-cluster ${own(m0)} --server=https://lb-0.example.com:8443\` there`;
+    `run \`KUBECONFIG=${admin} oc config set-cluster ${withLine(m0)} --server=https://lb-0.example.com:8443\` there`;
   it("leads to the leaving master, as where the cluster began with that one: refused, with the command", async () =>
     assert.deepEqual((await judged(copied)).refusals, [wanted]));
   it("that master is dead already, so the cluster cannot be asked at all: the same reason, and no other", async () => {
@@ -103,7 +103,7 @@ describe("`oc` of the masters that stay", () => {
 describe("a kubelet that stays", () => {
   const there = { [node]: kubeconfig(m0) };
   const server = async (changed: (world: World) => World, on: readonly string[] = ["node-0.example.com"]) =>
-    (await judged(there, on, changed)).refusals.map((one) => /--server=('[^']+'|[^`]+)`/.exec(one)?.[1]);
+    (await judged(there, on, changed)).refusals.map((message) => /--server=('[^']+'|[^`]+)`/.exec(message)?.[1]);
   const served = (world: World, names: (n: number) => string[]): World =>
     [1, 2, 3].reduce(
       (now, n) =>

@@ -34,7 +34,7 @@ import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { lookAtFiles, putBackFiles, readBackup } from "../../providers/restore/apply.ts";
 import { chooseEntries, compareFiles, restoreFileNames } from "../../providers/restore/compare.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
-import { startSshd, type Sshd } from "../remote/sshd.ts";
+import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { waitUntil } from "../remote/until.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-")));
@@ -140,7 +140,7 @@ const saysError = (kind: new (...words: never[]) => Error, pattern: RegExp) => (
   assert.match(error.message, pattern);
   return true;
 };
-const scratchLeft = () => (existsSync(folder) ? readdirSync(folder).filter((one) => one !== ".restore.lock") : []);
+const scratchLeft = () => (existsSync(folder) ? readdirSync(folder).filter((name) => name !== ".restore.lock") : []);
 
 describe("a good archive", () => {
   test("everything comes back: odd names, modes, owners, attributes, holes", async () => {
@@ -183,7 +183,7 @@ describe("a good archive", () => {
     assert.equal(statSync(join(root, "etc/origin/größe")).ino, untouched);
     assert.equal(statSync(join(root, "etc/origin/sticky")).mode & 0o7777, 0o1711);
     assert.equal(readFileSync(join(root, "etc/origin/newer"), "utf8"), "stays");
-    assert.equal(readdirSync(join(root, "etc/origin")).filter((one) => one.includes("restore-")).length, 1);
+    assert.equal(readdirSync(join(root, "etc/origin")).filter((name) => name.includes("restore-")).length, 1);
   });
 
   test("only what was chosen, and the folders above it", async () => {
@@ -197,7 +197,7 @@ describe("a good archive", () => {
 
   test("long names, more than one command line of xargs holds", async () => {
     const source = join(top, `many ${run}`);
-    const deep = ["etc/origin", ...["d", "e", "f", "g", "h"].map((one) => one.repeat(240))].join("/");
+    const deep = ["etc/origin", ...["d", "e", "f", "g", "h"].map((name) => name.repeat(240))].join("/");
     mkdirSync(join(source, deep), { recursive: true });
     for (let n = 0; n < 100; n++) writeFileSync(join(source, deep, `${"i".repeat(190)}${n}`), String(n));
     const archive = await packed(source);
@@ -219,7 +219,7 @@ describe("a good archive", () => {
     const names = readdirSync(join(root, "etc/origin"));
     assert.ok(!names.includes("soft"));
     assert.equal(
-      names.filter((one) => ["hard", "größe"].includes(one)).length,
+      names.filter((name) => ["hard", "größe"].includes(name)).length,
       1,
       "one of two names is a file, the other a link",
     );
@@ -425,8 +425,8 @@ describe("killed in the middle", () => {
       await restored(archive);
       assert.equal(walkWithoutKept(join(root, "etc/origin")), walkWithoutKept(join(source, "etc/origin")));
       assert.deepEqual(scratchLeft(), []);
-      const kept = readdirSync(join(root, "etc/origin/a b")).filter((one) => one.startsWith("-rf.before-restore-"));
-      assert.ok(kept.some((one) => readFileSync(join(root, "etc/origin/a b", one), "utf8") === "old"));
+      const kept = readdirSync(join(root, "etc/origin/a b")).filter((name) => name.startsWith("-rf.before-restore-"));
+      assert.ok(kept.some((name) => readFileSync(join(root, "etc/origin/a b", name), "utf8") === "old"));
       assert.deepEqual(execFileSync("find", [root, "-name", ".*.restore-*"], { encoding: "utf8" }), "");
     });
 

@@ -1,7 +1,7 @@
 /** Which credentials are on a host, by the real sh and openssl over a tree of keys that were made for it; the reader on hostile answers; the table and the administrator's page. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync, symlinkSync, mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { credentialFacts, credentialsScript } from "../../providers/retirement-report/credentials-script.ts";
@@ -117,10 +117,10 @@ describe("an answer that is not to be trusted", () => {
       [],
     ));
   it("subjects are escaped and cut, dates are dates", () => {
-    const [one] = read("file 0 /etc/a", `subject=CN=\x1b[2J${"x".repeat(290)}`, "notAfter=yesterday");
-    assert.equal(one?.subject?.slice(0, 12), "CN=\\x1b[2Jxx");
-    assert.equal(one.subject.length, 200);
-    assert.equal(one.notAfter, undefined);
+    const [credential] = read("file 0 /etc/a", `subject=CN=\x1b[2J${"x".repeat(290)}`, "notAfter=yesterday");
+    assert.equal(credential?.subject?.slice(0, 12), "CN=\\x1b[2Jxx");
+    assert.equal(credential.subject.length, 200);
+    assert.equal(credential.notAfter, undefined);
     assert.equal(read("file 0 /etc/a", "notAfter=Nov  3 10:00:00 2028 GMT")[0]?.notAfter, "2028-11-03T10:00:00.000Z");
     assert.equal(read("file 0 /etc/a", "subject= CN=of openssl 1.0")[0]?.subject, "CN=of openssl 1.0");
   });
@@ -152,9 +152,9 @@ describe("docs/retired-host.md", () => {
   });
   it("and no other path as a credential", () => {
     const section = /^## What is on it$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
-    const told = [...section.matchAll(/`(\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
+    const documented = [...section.matchAll(/`(\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
     assert.deepEqual(
-      told.filter((path) => !named.includes(path ?? "")),
+      documented.filter((path) => !named.includes(path ?? "")),
       [],
     );
   });

@@ -75,7 +75,7 @@ const notOurs = {
 };
 
 let host: PlayedHost;
-let said: string[];
+let lines: string[];
 const root = (): string => host.at("root");
 const at = (path: string): string => join(root(), path);
 const there = (paths: object): string[] => Object.keys(paths).filter((path) => existsSync(at(path)));
@@ -93,7 +93,7 @@ function archived(contents: readonly string[], more: object = {}, file = archive
 
 const context = (world: World = retiredChange, more: object = {}): StepContext => ({
   change,
-  say: (text) => said.push(text),
+  say: (text) => lines.push(text),
   learnt: { ...nothingLearnt, known },
   session: {
     archive: host.at("archive"),
@@ -114,7 +114,7 @@ const destroy = (world?: World, more?: object): Promise<void> =>
   destroyCredentials(context(world, more), { host: name }, root());
 
 beforeEach(() => {
-  said = [];
+  lines = [];
   host = new PlayedHost(["find", "sha256sum", "shred"]);
   for (const [path, text] of Object.entries({ ...saved, ...unsaved, ...notOurs })) host.file(`root${path}`, text);
   symlinkSync("kubelet-client-1.pem", at("/etc/origin/node/certificates/kubelet-client-current.pem"));
@@ -133,13 +133,13 @@ describe("on the host", () => {
     assert.deepEqual(there(saved), []);
     assert.deepEqual(there(unsaved), Object.keys(unsaved));
     for (const [path, text] of Object.entries(notOurs)) assert.equal(readFileSync(at(path), "utf8"), text, path);
-    assert.deepEqual(said, [
+    assert.deepEqual(lines, [
       `${name}: 10 files with credentials are destroyed; the archives in ${host.at("archive", name)} hold them`,
       `${name}: left there, since no archive holds them: /root/.docker/config.json`,
     ]);
     host.file("root/root/.docker/config.json", "made since");
     await destroy();
-    assert.match(said.at(-1) ?? "", /left there/);
+    assert.match(lines.at(-1) ?? "", /left there/);
   });
   it("killed in the middle: the next run does the rest", async () => {
     const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
@@ -153,7 +153,7 @@ describe("on the host", () => {
     host = new PlayedHost(["find", "sha256sum"]);
     mkdirSync(root());
     await destroy(before.world);
-    assert.deepEqual(said, [`${name}: none of the credentials that may be destroyed is there`]);
+    assert.deepEqual(lines, [`${name}: none of the credentials that may be destroyed is there`]);
   });
   it("what cannot be destroyed is told, with the command", async () => {
     host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
@@ -316,7 +316,7 @@ describe("the plan", () => {
     assert.equal(line(change), "Nodes and controllers; who still names master-3; credentials there are destroyed");
   });
   it("the key is no input of any resource: setting it changes none by itself", () => {
-    const inputs = (settings: Change["settings"]) => declaredResources(settings).map((one) => one.inputs);
+    const inputs = (settings: Change["settings"]) => declaredResources(settings).map((declared) => declared.inputs);
     assert.deepEqual(inputs(change.settings), inputs(keeps.settings));
   });
 });

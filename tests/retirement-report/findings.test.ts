@@ -82,30 +82,30 @@ const object = (kind: string, namespace: string, name: string, key: string): Obj
 const findingsBrief = ({ on, what, lines, outcome }: Finding): string =>
   `${on.split(".")[0] ?? ""} ${what}${lines.length === 0 ? "" : `:${lines.join()}`} → ${isLeftToPeople(outcome) ? "left" : outcome.fixedBy}`;
 const leftOf = (found: readonly Finding[], what: string): string => {
-  const one = found.find((finding) => finding.what === what && isLeftToPeople(finding.outcome));
-  return one !== undefined && isLeftToPeople(one.outcome)
-    ? one.outcome.left
+  const finding = found.find((finding) => finding.what === what && isLeftToPeople(finding.outcome));
+  return finding !== undefined && isLeftToPeople(finding.outcome)
+    ? finding.outcome.left
     : assert.fail(`nothing is left in ${what}`);
 };
 
 describe("a name of the API that DNS has several masters for", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const told = (...addresses: readonly string[]) => {
+  const messageFrom = (...addresses: readonly string[]) => {
     const api = [{ name: "api.example.com", addresses }];
     const hosts = { [m0]: { ...none, api }, [node0]: { ...none, api } };
     return judge({ ...world, leftovers: { hosts, cluster: { named: [], unknown: [] } } }, change, mastersOf(4));
   };
   it("the leaving one is to be taken out of it, by a person", () => {
-    const { refusals, left = [] } = told("192.168.55.8", "192.168.55.12", "192.168.55.21");
+    const { refusals, left = [] } = messageFrom("192.168.55.8", "192.168.55.12", "192.168.55.21");
     assert.deepEqual(refusals, []);
     assert.deepEqual(left, ["the name api.example.com names master-3.example.com on 2 hosts"]);
   });
   it("leading to it alone, it would take the API from every kubelet: refused", () =>
     assert.match(
-      told("192.168.55.21").refusals.join(),
+      messageFrom("192.168.55.21").refusals.join(),
       /a kubelet that stays asks a master that leaves: the name api\.example\.com on .*192\.168\.55\.21 alone/,
     ));
-  it("without it nothing is told", () => assert.deepEqual(told("192.168.55.8").left, []));
+  it("without it nothing is told", () => assert.deepEqual(messageFrom("192.168.55.8").left, []));
 });
 
 describe("a healthy cluster that loses master-3", () => {
@@ -118,7 +118,7 @@ describe("a healthy cluster that loses master-3", () => {
   it("every place is mended by a resource of the chain", () => {
     const found = leftoverFindings(swept(world, change, {}, objects), change);
     assert.deepEqual(found.filter(({ outcome }) => isLeftToPeople(outcome)).map(findingsBrief), []);
-    const told = found.map(findingsBrief);
+    const messages = found.map(findingsBrief);
     for (const line of [
       "lb-0 /etc/haproxy/haproxy.cfg:26 → LoadBalancerPool",
       "master-0 /etc/etcd/etcd.conf:10 → EtcdMembership",
@@ -130,7 +130,7 @@ describe("a healthy cluster that loses master-3", () => {
       "the cluster ConfigMap kube-system/openshift-master-controllers (leader) → StaticPods",
       `the cluster Node ${m3} → NodeRemoval`,
     ])
-      assert.ok(told.includes(line), `${line}\nis not among\n${told.join("\n")}`);
+      assert.ok(messages.includes(line), `${line}\nis not among\n${messages.join("\n")}`);
   });
   it("a kubelet that stays and asks a master that leaves is refused, with file, line and remedy", () => {
     const kubelet = [{ leaving: m3, path: "/etc/origin/node/node.kubeconfig", lines: [5] }];
@@ -145,10 +145,10 @@ describe("a healthy cluster that loses master-3", () => {
   it("Preflight tells by whom, in one note, and nothing else", () => {
     const { notes, refusals } = judge(swept(world, change, {}, objects), change, mastersOf(4));
     assert.deepEqual(refusals, []);
-    const own = notes.filter((note) => /named|looked/.test(note));
-    assert.equal(own.length, 1, own.join("\n"));
+    const lines = notes.filter((note) => /named|looked/.test(note));
+    assert.equal(lines.length, 1, lines.join("\n"));
     assert.match(
-      own[0] ?? "",
+      lines[0] ?? "",
       /^master-3\.example\.com is named by what this change mends: EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\); .*; NodeRemoval \(Node master-3/,
     );
   });
@@ -162,9 +162,9 @@ describe("a healthy cluster that loses master-3", () => {
     );
   });
   it("a retired host that is visited no more is not looked for", () => {
-    const so = { ...change, leaves: { ...change.leaves, ...asMasters({ "old.example.com": "10.0.0.9" }) } };
+    const wanted = { ...change, leaves: { ...change.leaves, ...asMasters({ "old.example.com": "10.0.0.9" }) } };
     assert.deepEqual(
-      leavingPatterns(world, so).map(({ name }) => name),
+      leavingPatterns(world, wanted).map(({ name }) => name),
       [m3],
     );
   });
@@ -173,8 +173,8 @@ describe("a healthy cluster that loses master-3", () => {
 describe("a line that no edit takes out is left", () => {
   const { world, change } = removalPlanOf(4, [3]);
   it("in a file that a resource edits: that line, and only that", () => {
-    const so = withFile(world, m1, "masterConfig", (text) => `${text}masterPublicURL: https://${m3}:8443\n`);
-    const found = leftoverFindings(swept(so, change), change).filter(
+    const state = withFile(world, m1, "masterConfig", (text) => `${text}masterPublicURL: https://${m3}:8443\n`);
+    const found = leftoverFindings(swept(state, change), change).filter(
       ({ on, what }) => on === m1 && what.endsWith("config.yaml"),
     );
     assert.deepEqual(found.map(findingsBrief), [
@@ -188,8 +188,8 @@ describe("a line that no edit takes out is left", () => {
   });
   it("a line from which only a part is taken", () => {
     // the proxy's own setting holds the name in a form that NO_PROXY is not edited for
-    const so = withFile(world, m1, "masterEnv", (text) => swap(text, `${m3},`, `${m3},http://192.168.55.21:1,`));
-    const found = leftoverFindings(swept(so, change), change).filter(
+    const state = withFile(world, m1, "masterEnv", (text) => swap(text, `${m3},`, `${m3},http://192.168.55.21:1,`));
+    const found = leftoverFindings(swept(state, change), change).filter(
       ({ on, what }) => on === m1 && what.endsWith("master.env"),
     );
     assert.deepEqual(found.map(findingsBrief), ["master-1 /etc/origin/master/master.env:3 → left"]);
@@ -217,8 +217,8 @@ describe("a line that no edit takes out is left", () => {
     assert.match(leftOf(found, "/etc/haproxy/old.cfg"), /^LoadBalancerPool takes out server lines/);
   });
   it("a resource that cannot plan mends nothing", () => {
-    const so = swept(world, change);
-    const found = leftoverFindings({ ...so, hosts: unreachable(world, m1).hosts }, change);
+    const state = swept(world, change);
+    const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change);
     assert.ok(!found.some(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === "MasterConfig"));
     assert.match(leftOf(found, "/etc/origin/master/master.env"), /^MasterConfig changes/);
   });
@@ -278,7 +278,7 @@ describe("a line that no edit takes out is left", () => {
   });
   it("what the chain mended is gone from the plans: what still names it then is left", () => {
     const three = removalPlanOf(3, []).world;
-    const so = swept(
+    const state = swept(
       { ...three, hosts: { ...three.hosts, [m3]: removalPlanOf(4, [3]).world.hosts[m3] ?? assert.fail() } },
       change,
       {},
@@ -287,7 +287,7 @@ describe("a line that no edit takes out is left", () => {
         object("Lease", "kube-system", "kube-controller-manager", "holderIdentity"),
       ],
     );
-    const off = { ...so, hosts: { ...so.hosts, [m3]: { unreachable: "off" } } };
+    const off = { ...state, hosts: { ...state.hosts, [m3]: { unreachable: "off" } } };
     const acknowledged = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${m3}`] } };
     const found = leftoverFindings(off, acknowledged);
     assert.deepEqual(found.map(findingsBrief), [
@@ -360,7 +360,7 @@ describe("telling", () => {
   });
   it("hosts that could not be looked at are named, and so is what was not told", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const so: World = {
+    const state: World = {
       ...world,
       leftovers: {
         hosts: {
@@ -377,13 +377,13 @@ describe("telling", () => {
       `${node0} (no route)`,
       "the cluster: leases -n kube-system: EOF",
     ];
-    assert.deepEqual(unsearchedPlaces(so), expected);
+    assert.deepEqual(unsearchedPlaces(state), expected);
     assert.ok(
-      judge(so, change, mastersOf(4)).notes.includes(
+      judge(state, change, mastersOf(4)).notes.includes(
         `not looked at for who names the leaving hosts: ${expected.join("; ")}`,
       ),
     );
-    assert.deepEqual(unsearchedPlaces({ ...so, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
+    assert.deepEqual(unsearchedPlaces({ ...state, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
       "the cluster's objects (no master)",
     ]);
   });

@@ -61,8 +61,8 @@ class AnsweringHosts extends Learning {
       ask: (script: string) => {
         const what = ["cluster", "leftovers", "files"].find((part) => script.includes(`part ${part}`)) ?? "credentials";
         this.asked.push(`${what} ${name}`);
-        const said = this.said[`${what} ${name}`] ?? probed({ [what]: "end\n" });
-        return said instanceof Error ? Promise.reject(said) : Promise.resolve({ stdout: said });
+        const answer = this.said[`${what} ${name}`] ?? probed({ [what]: "end\n" });
+        return answer instanceof Error ? Promise.reject(answer) : Promise.resolve({ stdout: answer });
       },
     };
   }
@@ -110,7 +110,7 @@ describe("who is asked", () => {
     assert.match(JSON.stringify(found?.hosts[node0]), /unreachable.*Timed out/);
     assert.deepEqual(found?.hosts[lb0], { unreachable: "lb-0: gone" });
     assert.deepEqual(found.cluster, { unreachable: "m2: gone" });
-    assert.ok(!hosts.asked.some((one) => one.endsWith(node0) || one.endsWith(m0)));
+    assert.ok(!hosts.asked.some((command) => command.endsWith(node0) || command.endsWith(m0)));
   });
 });
 
@@ -155,10 +155,10 @@ describe("the report at the end", () => {
     ]);
     assert.deepEqual(record.destroy, ["shred -u -- /etc/origin/master/admin.kubeconfig"]);
     assert.match(record.stillNamed.join("\n"), /^\/etc\/hosts:5 on master-0\.example\.com: delete the line/);
-    const told = printed.join("\n");
-    assert.match(told, /\[RetirementReport\] 1\/1 master-3\.example\.com: report who still names it/);
-    assert.match(told, /\[RetirementReport\] {6}master-3\.example\.com is retired\. It is still named in:/);
-    assert.match(told, /\$ shred -u -- \/etc\/origin\/master\/admin\.kubeconfig/);
+    const message = printed.join("\n");
+    assert.match(message, /\[RetirementReport\] 1\/1 master-3\.example\.com: report who still names it/);
+    assert.match(message, /\[RetirementReport\] {6}master-3\.example\.com is retired\. It is still named in:/);
+    assert.match(message, /\$ shred -u -- \/etc\/origin\/master\/admin\.kubeconfig/);
     assert.deepEqual([outs["pending"], outs["masters"]], [[], three]);
   });
   it("a host that cannot be reached any more is reported as such, and the update does not fail", async () => {
@@ -184,8 +184,8 @@ describe("the report at the end", () => {
     Reflect.deleteProperty(hosts.said, `files ${m3}`);
     const outs = await update(hosts, failed.properties, { masters: three });
     assert.deepEqual([reportIn(outs)[m3]?.destroyed, outs["pending"]], [true, []]);
-    const own = hosts.asked.filter((one) => one.endsWith(m3));
-    assert.deepEqual(own, [`files ${m3}`, `files ${m3}`, `credentials ${m3}`]);
+    const lines = hosts.asked.filter((command) => command.endsWith(m3));
+    assert.deepEqual(lines, [`files ${m3}`, `files ${m3}`, `credentials ${m3}`]);
     assert.match(
       printed.join("\n"),
       /The credentials on it were destroyed; left are .*:\n.*none of those that are known/,
@@ -195,7 +195,7 @@ describe("the report at the end", () => {
     const hosts = new AnsweringHosts(unreachable(removalPlanOf(4, [3]).world, m3));
     const record = reportIn(await update(hosts, { masters: four }, { masters: three }))[m3];
     assert.equal(record?.reachable, false);
-    assert.ok(!hosts.asked.some((one) => one.startsWith("credentials")));
+    assert.ok(!hosts.asked.some((command) => command.startsWith("credentials")));
   });
   it("nobody leaves: nothing is looked at, told or lost", async () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, []).world);

@@ -45,7 +45,7 @@ const retiredHost = (more: Partial<RetiredHost> = {}): RetiredHost => ({
   backupDirectory: "/backup/",
   ...more,
 });
-const told = (more: Partial<RetiredHost> = {}): string =>
+const messageFrom = (more: Partial<RetiredHost> = {}): string =>
   renderReport(name, retirementRecord(retiredHost(more))).join("\n");
 
 describe("a host that was looked at", () => {
@@ -98,7 +98,7 @@ describe("a host that was looked at", () => {
     }));
   it("is told by kind, with the latest end, the commands, and one line for each rotation", () =>
     assert.equal(
-      told(),
+      messageFrom(),
       `${name} is retired. Nothing that was looked at names it any more.
 Retiring ended none of the credentials on it; these are there now:
   cluster administrator, may do everything, valid until 2028-11-22 (CN=system:admin,O=system:masters): /etc/origin/master/admin.kubeconfig, /root/.kube/config
@@ -122,18 +122,18 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/ret
       finding("/etc/haproxy/haproxy.cfg", { fixedBy: "LoadBalancerPool" }),
     ];
     assert.match(
-      told({ findings, notSwept: ["node-0 (no route)"] }),
+      messageFrom({ findings, notSwept: ["node-0 (no route)"] }),
       /^master-3\.example\.com is retired\. It is still named in:\n {2}STILL THERE: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: LoadBalancerPool had to take it out\n {2}\/etc\/hosts:7 on master-0: delete the line\nNot looked at:\n {2}node-0 \(no route\)\n/,
     );
   });
   it("an answer that is not whole, or without openssl, is told as such", () =>
     assert.match(
-      told({ seen: { ...seen, whole: false, openssl: false } }),
+      messageFrom({ seen: { ...seen, whole: false, openssl: false } }),
       /there now \(its answer ended early; it has no openssl: .*\):/,
     ));
   it("nothing is there: nothing to destroy and nothing to rotate", () =>
     assert.equal(
-      told({ seen: { found: [], openssl: true, whole: true } }),
+      messageFrom({ seen: { found: [], openssl: true, whole: true } }),
       `${name} is retired. Nothing that was looked at names it any more.\nRetiring ended none of the credentials on it; these are there now:\n  none of those that are known`,
     ));
   it("once they were destroyed, it says so of what is left", () => {
@@ -141,7 +141,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/ret
     assert.equal(destroyed, true);
     assert.deepEqual(record, retirementRecord(retiredHost()));
     assert.match(
-      told({ destroyed: true }),
+      messageFrom({ destroyed: true }),
       /^The credentials on it were destroyed; left are backups .* holds:\n {2}cluster/m,
     );
   });
@@ -151,7 +151,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/ret
     );
     const { destroy } = retirementRecord(retiredHost({ seen: { ...seen, found: many } }));
     assert.deepEqual(
-      destroy.map((one) => one.split(" ").length - 3),
+      destroy.map((command) => command.split(" ").length - 3),
       [40, 40, 10],
     );
   });

@@ -15,7 +15,7 @@ describe("what comes next", () => {
     for (let n = 0; n < stepFaults.length; n += 1) {
       const next = schedule.next();
       assert.equal(faultsFrom(next.join()).length, struckSteps.length);
-      for (const one of faultsFrom(next.join())) schedule.met({ ...one, step: `${one.resource}:${one.step}` });
+      for (const fault of faultsFrom(next.join())) schedule.met({ ...fault, step: `${fault.resource}:${fault.step}` });
     }
     assert.deepEqual([schedule.next(), schedule.unmet()], [[], []]);
     const order = stepFaults.map(({ phase, kind }) => `${phase} ${kind}`);

@@ -40,21 +40,21 @@ const left: DemoResult = {
 };
 
 test("everything that the run left is told, files beside the hosts' folders too", () => {
-  const told = demoSummary(left);
+  const message = demoSummary(left);
   assert.match(
-    told,
+    message,
     /\n== backups, off the hosts, in \S+\nmaster-0\.example\.com: 2 files\nmaster-1\.example\.com: 2 files\ntranscript\.jsonl: 3 KiB\n/,
   );
-  assert.match(told, /\n== etcd members before\n29f8.*\n\n== etcd members after\n1d1a.*\n/);
-  assert.match(told, /\n== servers of lb-0 after\n {4}server master0 .*\n/);
-  assert.match(told, /\n== addresses of the kubernetes service before\n192\.168\.55\.8 192\.168\.55\.21\n/);
-  assert.match(told, /\n master-0\n-master-3\n/);
-  assert.match(told, /\nadopt: 21 s\ndecommission: 3 min 36 s\nstate: 2 KiB\n$/);
+  assert.match(message, /\n== etcd members before\n29f8.*\n\n== etcd members after\n1d1a.*\n/);
+  assert.match(message, /\n== servers of lb-0 after\n {4}server master0 .*\n/);
+  assert.match(message, /\n== addresses of the kubernetes service before\n192\.168\.55\.8 192\.168\.55\.21\n/);
+  assert.match(message, /\n master-0\n-master-3\n/);
+  assert.match(message, /\nadopt: 21 s\ndecommission: 3 min 36 s\nstate: 2 KiB\n$/);
 });
 
 test("what is not there is left out", () => {
-  const told = demoSummary({ ...left, archive: join(folder, "none"), state: join(folder, "none") });
-  assert.match(told, /== servers of lb-1 before\nnone\n/);
-  assert.match(told, /== backups, off the hosts, in \S+\nnone\n\n== what it took\n/);
-  assert.doesNotMatch(told, /state:/);
+  const message = demoSummary({ ...left, archive: join(folder, "none"), state: join(folder, "none") });
+  assert.match(message, /== servers of lb-1 before\nnone\n/);
+  assert.match(message, /== backups, off the hosts, in \S+\nnone\n\n== what it took\n/);
+  assert.doesNotMatch(message, /state:/);
 });

@@ -22,8 +22,8 @@ const withMembersOn = (...members: readonly string[]): Change => ({
 });
 
 /** What each host is asked for, in order: `lease` and `endpoint`. */
-async function asked(name: string, so: Change, broken = ""): Promise<{ asked: string[]; said: string[] }> {
-  const [all, said]: [string[], string[]] = [[], []];
+async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked: string[]; said: string[] }> {
+  const [all, lines]: [string[], string[]] = [[], []];
   const host = (called: string, address: string) => ({
     name: called,
     address,
@@ -37,8 +37,8 @@ async function asked(name: string, so: Change, broken = ""): Promise<{ asked: st
     },
   });
   const session = { host } as unknown as StepContext["session"];
-  await withdrawEndpoint({ session, change: so, learnt: nothingLearnt, say: (text) => said.push(text) }, name);
-  return { asked: all, said };
+  await withdrawEndpoint({ session, change: wanted, learnt: nothingLearnt, say: (text) => lines.push(text) }, name);
+  return { asked: all, said: lines };
 }
 
 describe("an API's address goes out of the kubernetes service", () => {

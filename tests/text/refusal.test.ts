@@ -38,9 +38,9 @@ describe("with its place in front", () => {
     assert.deepEqual([message, code, about, risks], ["lb-0: line 3 is the last", "pool-emptied", "lb-0", [risk]]);
   });
   it("the same line of two hosts is two refusals", () => {
-    const [one, other] = [line.at("/etc/a").at("m-0"), line.at("/etc/a").at("m-1")];
-    assert.deepEqual([one.message, one.about], ["m-0: /etc/a: etcd stands there twice", "m-0: /etc/a: line 3"]);
-    assert.equal(one.isSameAs(other), false);
+    const [refusal, other] = [line.at("/etc/a").at("m-0"), line.at("/etc/a").at("m-1")];
+    assert.deepEqual([refusal.message, refusal.about], ["m-0: /etc/a: etcd stands there twice", "m-0: /etc/a: line 3"]);
+    assert.equal(refusal.isSameAs(other), false);
   });
 });
 

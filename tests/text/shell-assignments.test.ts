@@ -133,8 +133,8 @@ function askShell(files: readonly string[]): Map<string, string> {
   assert.equal(answers.length, 2 * files.length + 1);
   return new Map(
     files.flatMap((text, n) => {
-      const [said = "", code] = answers.slice(2 * n, 2 * n + 2);
-      return code === "0" && said.startsWith("[") ? [[text, said]] : [];
+      const [output = "", code] = answers.slice(2 * n, 2 * n + 2);
+      return code === "0" && output.startsWith("[") ? [[text, output]] : [];
     }),
   );
 }

@@ -64,12 +64,12 @@ suite(
 );
 
 test("the first of micromamba, mamba and conda on PATH is taken", () => {
-  const [one, other] = [join(folder, "one"), join(folder, "other-bin")];
-  for (const bin of [one, other]) mkdirSync(bin);
-  writeFileSync(join(one, "conda"), "");
+  const [first, other] = [join(folder, "one"), join(folder, "other-bin")];
+  for (const bin of [first, other]) mkdirSync(bin);
+  writeFileSync(join(first, "conda"), "");
   writeFileSync(join(other, "mamba"), "");
   const found = process.arch === "x64" && process.platform === "linux";
-  assert.equal(condaTool(`${one}:${other}`), found ? join(other, "mamba") : undefined);
-  assert.equal(condaTool(one), found ? join(one, "conda") : undefined);
+  assert.equal(condaTool(`${first}:${other}`), found ? join(other, "mamba") : undefined);
+  assert.equal(condaTool(first), found ? join(first, "conda") : undefined);
   assert.equal(condaTool(join(folder, "nowhere")), undefined);
 });

@@ -24,7 +24,7 @@ suite("before", () => {
 });
 
 suite("after a failure", () => {
-  const told = (env: Record<string, string | undefined>, ...words: string[]) => {
+  const messageFrom = (env: Record<string, string | undefined>, ...words: string[]) => {
     const module = new URL("../../tools/first-run.ts", import.meta.url).href;
     const needs = new URL("../../tools/needs.ts", import.meta.url).href;
     const program = `import { withCommandToGoOn } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(needs)};
@@ -35,12 +35,12 @@ suite("after a failure", () => {
   test("the command to go on with is the one that was typed", () => {
     const kept = "compiling a failed\nWhat was made until now is kept. To go on: ";
     // with --eval there is no script between node and the arguments: the first of them stands in its place
-    assert.equal(told({ npm_lifecycle_event: "demo" }, "script"), `${kept}npm run demo\n`);
+    assert.equal(messageFrom({ npm_lifecycle_event: "demo" }, "script"), `${kept}npm run demo\n`);
     assert.equal(
-      told({ npm_lifecycle_event: "lab" }, "script", "up", "--masters", "5"),
+      messageFrom({ npm_lifecycle_event: "lab" }, "script", "up", "--masters", "5"),
       `${kept}npm run lab -- up --masters 5\n`,
     );
-    assert.equal(told({ npm_lifecycle_event: undefined }, "lab.ts", "up"), `${kept}node lab.ts up\n`);
+    assert.equal(messageFrom({ npm_lifecycle_event: undefined }, "lab.ts", "up"), `${kept}node lab.ts up\n`);
   });
   test("the output stays, and what is no failed command says itself what to do", () => {
     const failed = withCommandToGoOn(new Failed("a", "all of the output"));

@@ -87,12 +87,12 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
   });
 
   test("calls beside each other all succeed, also for the same folder", async () => {
-    const one = module("left", { "main.go": prints("left") });
+    const first = module("left", { "main.go": prints("left") });
     const other = module("right", { "main.go": prints("right") });
     const [left, right, again] = await Promise.all([
-      goBuild({ modules: one, into: "both-1", programs: [{ name: "left", package: "." }] }),
+      goBuild({ modules: first, into: "both-1", programs: [{ name: "left", package: "." }] }),
       goBuild({ modules: other, into: "both-1", programs: [{ name: "right", package: "." }] }),
-      goBuild({ modules: one, into: "both-1", programs: [{ name: "left", package: "." }] }),
+      goBuild({ modules: first, into: "both-1", programs: [{ name: "left", package: "." }] }),
     ]);
     assert.deepEqual([left, right, again], [cached("both-1"), cached("both-1"), cached("both-1")]);
     assert.deepEqual([output(join(left, "left")), output(join(left, "right"))], ["left \n", "right \n"]);

@@ -6,9 +6,9 @@ import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { locked } from "../../tools/lock.mjs";
 import {
-  isVersionAtLeast,
   type MachineFacts,
   type Requirements,
+  isVersionAtLeast,
   requireMachine,
   runCommand,
   runTogether,
@@ -101,8 +101,8 @@ suite("locked", () => {
           await new Promise((done) => setTimeout(done, 30));
           writeFileSync(process.argv[2], String(before + 1));
         });`;
-      const one = () => runCommand(process.execPath, ["--input-type=module", "-e", program, lock, counter]);
-      await Promise.all([one(), one(), one(), one()]);
+      const single = () => runCommand(process.execPath, ["--input-type=module", "-e", program, lock, counter]);
+      await Promise.all([single(), single(), single(), single()]);
       assert.equal(readFileSync(counter, "utf8"), "12");
       assert.equal(existsSync(lock), false);
     }));

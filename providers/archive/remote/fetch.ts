@@ -12,7 +12,7 @@ import { sealOnHost, storedBackup } from "./verify-copy.ts";
 /**
  * @param there size and hash as the host has them
  * @param prove proves the copy, and returns further fields for its manifest; when it throws, the copy is discarded
- * @throws RemoteError as `receive`, and when the bytes are not those announced; what `prove` throws
+ * @throws RemoteError as `receiveFile`, and when the bytes are not those announced; what `prove` throws
  */
 export async function fetchBackup(
   host: RemoteHost,

@@ -1,8 +1,7 @@
-/** An archive of this machine as plain bytes: decrypted when it is an age file, unpacked when it is gzip. Streams only. */
+/** Streams an archive of this machine as plain bytes: decrypted if it is an age file, unpacked if it is gzip. */
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream";
+import { Readable, pipeline } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { createGunzip } from "node:zlib";
 import { Decrypter } from "age-encryption";

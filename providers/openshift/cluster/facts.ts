@@ -8,7 +8,7 @@ export interface PodFacts {
   readonly name: string;
   /** Changes when a pod of the same name takes its place. */
   readonly uid: string;
-  /** Kind of the controller; empty for a bare pod, and for one whose owner starts nothing again, such as a deployer's. */
+  /** Its controller's kind; empty for a pod that nothing starts again, such as a bare one or a deployer. */
   readonly owner: string;
   /** Name of the controller. */
   readonly controller: string;
@@ -48,7 +48,7 @@ export interface ClusterFacts {
   readonly unknown: readonly string[];
 }
 
-/** Labels are printed as `map[a:b …]` by 3.11, and as JSON by later ones. Nodes that label themselves have `openshift.io/role`. */
+/** 3.11 prints labels as `map[a:b …]`, later ones as JSON. Self-labelled Nodes have `openshift.io/role`. */
 const masterLabel =
   /[[{ ,"](?:node-role\.kubernetes\.io\/(?:master|control-plane)"?:|openshift\.io\/role"?: ?"?master\b)/;
 

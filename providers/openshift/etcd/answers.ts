@@ -63,7 +63,7 @@ export interface SnapshotStatus {
   readonly size: string;
 }
 
-/** A member's 64-bit id as etcdctl takes it: lower-case hex, not padded. @throws Refusal when the text is no such number. */
+/** A member's 64-bit id as etcdctl takes it: lower-case hex, not padded. @throws Refusal for anything else */
 export function formatMemberId(decimal: string | bigint): string {
   const text = String(decimal);
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)

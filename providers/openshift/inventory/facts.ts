@@ -42,7 +42,7 @@ export interface InventoryFacts {
   readonly strays?: readonly InventoryFileFacts[];
   /** Some of these that are too large or may not be read. */
   readonly unseen?: readonly string[];
-  /** Full paths in the `host_vars` beside the inventory and the playbooks: files and folders, each named after a host. */
+  /** Full paths of the files and folders in `host_vars`, beside the inventory and beside the playbooks. */
   readonly hostVars?: readonly string[];
   /** Files in `host_vars` and `group_vars` there that name a host that leaves, with the lines, from 1. */
   readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];

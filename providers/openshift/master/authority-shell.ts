@@ -1,6 +1,6 @@
 /** The shell by which the probe and the hand-over look at a certificate authority. */
 
-/** Bytes of `ca` and `generated_certs` together that are handed over, and files in them: openshift-ansible makes a few dozen. */
+/** The most bytes and files of `ca` and `generated_certs` together; openshift-ansible makes a few dozen files. */
 export const largestTree = 64 * 1024 * 1024;
 const mostFiles = 5000;
 

@@ -2,7 +2,7 @@
 import { quote } from "../../text/quote.ts";
 import { etcdQuestions, etcdShell } from "../etcd/shell.ts";
 import { scriptInParts } from "../host/framed-answers.ts";
-import { nodeServiceUnits, masterPaths, signerFolders, staticPodManifests } from "../host/paths.ts";
+import { masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { authorityShell } from "./authority-shell.ts";
 import { certificatesShell } from "./certificates.ts";
@@ -33,7 +33,7 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
 `;
 
 /** Everything a master knows of itself: files, static pods, its etcd member, its API, its services. Reads only. */
-export function masterProbe(o: { address: string; backupDirectory: string }): string {
+export function masterProbe(options: { address: string; backupDirectory: string }): string {
   return scriptInParts(`${identityProbe}${apiPortShell}${listenersShell}
 # a name server that is away must not hold up everything else
 part full-name timeout 2 hostname -f
@@ -54,7 +54,7 @@ value api-port "$port"
 part started started 2379 "$port" 8444
 ${nodeServiceUnits.map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
 free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
-part free free ${quote(o.backupDirectory)}
+part free free ${quote(options.backupDirectory)}
 ${authorityShell}
 part authority authority
 part trust trust
@@ -64,7 +64,7 @@ ${certificatesShell}
 part certificates certificates
 ${readinessShell("ready")}
 part ready ready
-${etcdShell(o.address)}
+${etcdShell(options.address)}
 value via $via
 checked etcdctl e3 version
 listens() { command -v ss >/dev/null 2>&1 || return 0; case $(ss -ltn "sport = :$1" 2>/dev/null) in *:"$1"*) ;; *) return 1 ;; esac; }

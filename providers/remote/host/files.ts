@@ -7,7 +7,7 @@ import { sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
-import { replaceStops, replaceScript } from "./replace-script.ts";
+import { replaceScript, replaceStops } from "./replace-script.ts";
 
 const bytesOf = (text: string): Buffer => {
   const utf8 = Buffer.from(text, "utf8");
@@ -32,7 +32,7 @@ const absentExit = 94;
 
 /**
  * Reads a file; undefined when there is none (or only a dangling link).
- * @param o.limit bytes, default 4 MiB
+ * @param options.limit bytes, default 4 MiB
  * @throws RemoteError when it is no regular file, is bigger, may not be read, or changed while it was read
  */
 export async function readFile(

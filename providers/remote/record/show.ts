@@ -1,4 +1,4 @@
-/** The record as people read it: a table of runs, and one run with its steps and commands. Bounded, and safe for a terminal. */
+/** The record for a terminal, bounded and escaped: a table of runs, or one run with its steps and commands. */
 import { escapeControls, firstOfList } from "../../text/quote.ts";
 import type { CommandBegins, CommandEnds } from "./entries.ts";
 import { type RecordedRun, runEndInWords } from "./read.ts";

@@ -27,7 +27,7 @@ export class Connections {
   readonly #hosts = new Map<string, RemoteHost>();
   readonly #journals = new Map<RemoteHost, Journal>();
   /** Connections that are open or being opened, by host; failed and lost ones are taken out. */
-  readonly #lines = new Map<string, Promise<SshConnection>>();
+  readonly #connections = new Map<string, Promise<SshConnection>>();
   readonly #identities = new Map<string, Promise<SshIdentity>>();
   #slow: Promise<void> = Promise.resolve();
   #closed = false;
@@ -55,8 +55,8 @@ export class Connections {
     const journal = new Journal(target.name, (name, why) => this.#tellFlaw(name, why));
     const host = new SshHost(target, {
       name: target.name,
-      open: () => this.#line(key, () => this.#reach(target, settings)),
-      openAside: () => this.#line(`${key} aside`, () => this.#reach(target, settings)),
+      open: () => this.#connection(key, () => this.#reach(target, settings)),
+      openAside: () => this.#connection(`${key} aside`, () => this.#reach(target, settings)),
       guard: (decided) => this.#guard?.(decided),
       settings,
       sent: (changes) => {
@@ -93,7 +93,7 @@ export class Connections {
 
   /** Hangs up where nothing was sent for so many seconds; the next command connects anew. The bastion stays. */
   rest(seconds: number): void {
-    for (const [key, connection] of this.#lines)
+    for (const [key, connection] of this.#connections)
       if (!isBastion(key))
         connection.then(
           (opened) => opened.rest(seconds),
@@ -103,22 +103,22 @@ export class Connections {
 
   /** Breaks the connection to a host, as a link breaks: tests ask for that. */
   async cut(name: string): Promise<void> {
-    for (const [key, connection] of this.#lines)
+    for (const [key, connection] of this.#connections)
       if (key.startsWith(`${name} `)) await connection.then((opened) => opened.break()).catch(() => undefined);
   }
 
   /** Ends every connection (within 2 s each) and opens no more; what is running then ends as lost. */
   async close(): Promise<void> {
     this.#closed = true;
-    const lines = [...this.#lines];
+    const all = [...this.#connections];
     // bastions last: the others run through them
     for (const last of [false, true])
-      await Promise.all(lines.filter(([key]) => isBastion(key) === last).map(([, connection]) => hangUp(connection)));
+      await Promise.all(all.filter(([key]) => isBastion(key) === last).map(([, connection]) => hangUp(connection)));
   }
 
-  #line(key: string, open: () => Promise<Endpoint>): Promise<SshConnection> {
+  #connection(key: string, open: () => Promise<Endpoint>): Promise<SshConnection> {
     if (this.#closed) return Promise.reject(new NoConnection("the connections were closed"));
-    const there = this.#lines.get(key);
+    const there = this.#connections.get(key);
     if (there) return there;
     const connection = open()
       .then((endpoint) => openConnection(endpoint))
@@ -133,10 +133,10 @@ export class Connections {
         return opened;
       });
     const forget = () => {
-      if (this.#lines.get(key) === connection) this.#lines.delete(key);
+      if (this.#connections.get(key) === connection) this.#connections.delete(key);
     };
     connection.then((opened) => opened.onLost(forget), forget);
-    this.#lines.set(key, connection);
+    this.#connections.set(key, connection);
     return connection;
   }
 
@@ -155,7 +155,7 @@ export class Connections {
     const address = target.logIn?.sshAddress ?? target.address;
     const direct = { ...(await this.#common(settings)), user, names: [target.name, address], address, port };
     if (!bastion) return direct;
-    const connection = await this.#line(bastionKey(bastion), () => this.#reachBastion(bastion, settings)).catch(
+    const connection = await this.#connection(bastionKey(bastion), () => this.#reachBastion(bastion, settings)).catch(
       (error: unknown) => {
         if (!(error instanceof NoConnection)) throw error;
         throw new NoConnection(`bastion: ${error.message}`, error.remedy, error);

@@ -2,13 +2,13 @@
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../text/refusal.ts";
 import type { FaultKind } from "../fault-injection/faults.ts";
-import { RemoteError, type RemoteFailure } from "../host/errors.ts";
+import { type RemoteFailure, RemoteError } from "../host/errors.ts";
 import { type Moment, currentMoment, waitSeconds } from "../machine/clock.ts";
 import type { Journal } from "../record/journal.ts";
 import { sudoRefusal } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
-import { isChannelRefused, startCommand, StartTimeout, type CommandEnding, type RunningCommand } from "./exec.ts";
+import { type CommandEnding, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
 import type { SshSettings } from "./settings.ts";
 
 /** What a host's commands need. */
@@ -123,8 +123,8 @@ class Forbidden extends Error {}
 class Unsent extends Error {}
 
 /** A function, since the answer changes between two awaits and the compiler would not expect that. */
-function isLost(line: SshConnection): boolean {
-  return line.lost !== undefined;
+function isLost(connection: SshConnection): boolean {
+  return connection.lost !== undefined;
 }
 
 function endingInWords(

@@ -36,7 +36,7 @@ import {
   fileDigest,
   treeDigest,
 } from "../../certificate-authority/fixtures.ts";
-import { startSshd, type Sshd } from "../../remote/sshd.ts";
+import { type Sshd, startSshd } from "../../remote/sshd.ts";
 
 const name = "master-0.example.com";
 let sshd: Sshd;
@@ -72,7 +72,7 @@ beforeEach(() => {
   const folder = mkdtempSync(join(sshd.folder, "archives "));
   archives = join(folder, "archives");
   to = { etcd: join(folder, "etcd"), openshift: join(folder, "master") };
-  for (const one of [join(archives, name), to.etcd, to.openshift]) mkdirSync(one, { recursive: true });
+  for (const path of [join(archives, name), to.etcd, to.openshift]) mkdirSync(path, { recursive: true });
   cpSync(join(root, "etc/etcd/ca.crt"), join(to.etcd, "ca.crt"));
   for (const file of ["ca.crt", "ca.key"]) cpSync(join(root, "etc/origin/master", file), join(to.openshift, file));
 });
@@ -119,11 +119,11 @@ describe("which archive is offered", () => {
   test("the newest, with what it holds", async () => {
     await archived("20261120");
     const newest = await archived("20261121");
-    const [one, ...more] = await archivedAuthorities(archives, name);
-    assert.deepEqual([one?.archive, more], [newest, []]);
-    assert.deepEqual([one?.takenAt, one?.sha256], ["2026-11-21T10:00:00.000Z", sha256(plain)]);
+    const [authority, ...more] = await archivedAuthorities(archives, name);
+    assert.deepEqual([authority?.archive, more], [newest, []]);
+    assert.deepEqual([authority?.takenAt, authority?.sha256], ["2026-11-21T10:00:00.000Z", sha256(plain)]);
     assert.deepEqual(
-      one?.places.map(({ path, serial, key, digest }) => ({ path, serial, key, digest })),
+      authority?.places.map(({ path, serial, key, digest }) => ({ path, serial, key, digest })),
       [
         {
           path: "/etc/origin/master/ca.serial.txt",
@@ -134,7 +134,7 @@ describe("which archive is offered", () => {
         { path: "/etc/etcd/ca/serial", serial: "0A", key: true, digest: treeDigest(join(root, "etc/etcd")) },
       ],
     );
-    assert.deepEqual(one.places[1]?.certificate, [fileDigest(join(root, "etc/etcd/ca.crt"))]);
+    assert.deepEqual(authority.places[1]?.certificate, [fileDigest(join(root, "etc/etcd/ca.crt"))]);
   });
   test("one that was altered or cut off is not; an older good one is", async () => {
     const good = await archived("20261119");
@@ -145,7 +145,7 @@ describe("which archive is offered", () => {
     writeFileSync(flipped, bytes);
     rmSync(gone);
     assert.deepEqual(await found(), [good]);
-    // what is altered later, with its size and time as they were, is seen as well
+    // a later change is noticed too, even with the same size and time
     const then = new Date(1_700_000_000_000);
     writeFileSync(good, bytes);
     utimesSync(good, then, then);
@@ -185,8 +185,8 @@ describe("an encrypted archive", () => {
   });
   test("is handed over with its identity", async () => {
     await archived("20261120", { encrypted });
-    const [one] = await archivedAuthorities(archives, name);
-    assert.deepEqual(one?.stored, { sha256: sha256(encrypted), bytes: encrypted.length });
+    const [authority] = await archivedAuthorities(archives, name);
+    assert.deepEqual(authority?.stored, { sha256: sha256(encrypted), bytes: encrypted.length });
     await handOver(context(file(`# public key: age1…\n${identity}\n`)), await step("etcd"), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
   });
@@ -218,7 +218,7 @@ describe("an encrypted archive", () => {
         /could not be read here/,
       );
       assert.deepEqual(
-        readdirSync(to.etcd).filter((one) => !one.startsWith(".")),
+        readdirSync(to.etcd).filter((name) => !name.startsWith(".")),
         ["ca.crt"],
       );
     }
@@ -229,7 +229,7 @@ describe("an encrypted archive", () => {
   });
 });
 
-const said: string[] = [];
+const lines: string[] = [];
 /** As much of a context as a hand-over needs; every host is the sshd. */
 const context = (identity?: string): StepContext =>
   ({
@@ -242,7 +242,7 @@ const context = (identity?: string): StepContext =>
       leaves: asMasters({ [name]: "127.0.0.1" }),
       settings: { backup: { identity }, loadBalancers: {}, nodes: {}, inventory: {} },
     },
-    say: (text: string) => said.push(text),
+    say: (text: string) => lines.push(text),
   }) as unknown as StepContext;
 
 /** The step that the newest archive gives, or the dead host's own folder if it is asked for. */
@@ -279,7 +279,7 @@ describe("the step", () => {
       assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
       assert.equal(readFileSync(join(to.openshift, "ca.serial.txt"), "utf8"), "3A7F", time);
     }
-    assert.match(said.at(-1) ?? "", /signed a throw-away certificate with it/);
+    assert.match(lines.at(-1) ?? "", /signed a throw-away certificate with it/);
   });
   test("an archive that was altered since it was offered is not used", async () => {
     const path = await archived("20261120");

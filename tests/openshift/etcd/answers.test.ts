@@ -46,7 +46,7 @@ const MEMBERS = [
 for (const form of ["v2-member-list.txt", "v3.2-member-list.txt", "v3.4-member-list.txt"]) {
   test(`members of ${form}`, () => {
     // only 3.4 knows learners
-    const members = MEMBERS.map((one) => ({ ...one, learner: form.startsWith("v3.4") && !one.started }));
+    const members = MEMBERS.map((member) => ({ ...member, learner: form.startsWith("v3.4") && !member.started }));
     assert.deepEqual(etcdctl.parseMembers(fixture(form)), members);
     assert.deepEqual(etcdctl.parseMembers(fixture(form).replaceAll("\n", "\r\n").trim()), members);
   });

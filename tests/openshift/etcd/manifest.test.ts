@@ -60,7 +60,7 @@ describe("this host's own endpoint", () => {
     ["and [::1]", "https://[::1]:2379", undefined],
     ["another port is kept", "https://192.168.55.12:4001", "https://192.168.55.12:4001"],
   ];
-  for (const [what, named, own] of cases) test(what, () => assert.equal(ownEndpoint(stock(named), host), own));
+  for (const [what, named, value] of cases) test(what, () => assert.equal(ownEndpoint(stock(named), host), value));
 
   test("IPv6, in whatever spelling", () => {
     const six = { name: "m", addresses: ["fd00::1"] };

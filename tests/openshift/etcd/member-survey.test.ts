@@ -7,24 +7,24 @@ import { parseHashes } from "../../../providers/openshift/etcd/answers.ts";
 import {
   type MemberSurvey,
   type SurveyedMember,
-  surveyScript,
   commonRevision,
   compactionsOf,
   differingData,
   isSettled,
   revisionOf,
+  surveyScript,
   withHashes,
   withStatus,
 } from "../../../providers/openshift/etcd/member-survey.ts";
 import { isReachable } from "../../../providers/openshift/host/facts.ts";
 import {
   type Given,
-  masterAddress,
   changeWithout,
-  healthyWorld,
-  memberIdOf,
-  master,
   etcdMemberIds,
+  healthyWorld,
+  master,
+  masterAddress,
+  memberIdOf,
   probed,
   removalPlanOf,
   unreachable,
@@ -49,12 +49,13 @@ describe("endpoint hashkv", () => {
         },
       ],
     ));
-  for (const [told, read] of [
+  for (const [reported, read] of [
     [-1, "-1"],
     [0, "0"],
     [12, "12"],
   ] as const)
-    it(`compacted at ${told}`, () => assert.equal(parseHashes(hashJson("1", 1, told))[0]?.compactRevision, read));
+    it(`compacted at ${reported}`, () =>
+      assert.equal(parseHashes(hashJson("1", 1, reported))[0]?.compactRevision, read));
   for (const none of ["[]", "null"]) it(`${none}: none`, () => assert.deepEqual(parseHashes(none), []));
   const wrong: [what: string, text: string][] = [
     ["no JSON", "Error: unknown flag: --rev"],
@@ -74,20 +75,20 @@ describe("endpoint hashkv", () => {
 
 describe("whom a round asks", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const asked = (so = world) => Object.entries(membersToSurvey(so, change)).map(([name, { id }]) => [name, id]);
+  const asked = (state = world) => Object.entries(membersToSurvey(state, change)).map(([name, { id }]) => [name, id]);
   const all = [3, 0, 1, 2].map((n) => [master(n), memberIdOf(n)]);
   it("every declared host that is a member", () => {
     assert.deepEqual(asked(), all);
     assert.equal(membersToSurvey(world, change)[master(1)]?.url, `https://${masterAddress(1)}:2379`);
   });
   it("at its declared address, whatever the list says", () => {
-    const so = withEtcd(world, ({ members }) => ({
-      members: members.map((one) => ({ ...one, clientURLs: ["https://10.66.66.66:2379"] })),
+    const state = withEtcd(world, ({ members }) => ({
+      members: members.map((member) => ({ ...member, clientURLs: ["https://10.66.66.66:2379"] })),
     }));
-    assert.deepEqual(membersToSurvey(so, change), membersToSurvey(world, change));
+    assert.deepEqual(membersToSurvey(state, change), membersToSurvey(world, change));
   });
   it("nobody that has not started, is not declared, or is not one member", () => {
-    const so = withEtcd(world, ({ members: [first, second, third, ...more] }) => ({
+    const state = withEtcd(world, ({ members: [first, second, third, ...more] }) => ({
       members: [
         ...(first ? [{ ...first, started: false }] : []),
         ...(second ? [second, { ...second, id: "abc" }] : []),
@@ -95,7 +96,7 @@ describe("whom a round asks", () => {
         ...more,
       ],
     }));
-    assert.deepEqual(asked(so), [all[0]]);
+    assert.deepEqual(asked(state), [all[0]]);
   });
   it("a host that cannot be reached too: its etcd may answer", () =>
     assert.deepEqual(asked(unreachable(world, master(3))), all));
@@ -177,9 +178,9 @@ describe("answers of a round", () => {
         found.map(({ status }) => revisionOf(status)),
         revisions,
       );
-      for (const [n, one] of seen.entries())
-        if (typeof one === "string") assert.equal(found[n]?.seen, one);
-        else assert.match(found[n]?.seen ?? "", one);
+      for (const [n, entry] of seen.entries())
+        if (typeof entry === "string") assert.equal(found[n]?.seen, entry);
+        else assert.match(found[n]?.seen ?? "", entry);
     });
 
   const statuses = withStatus(
@@ -266,16 +267,16 @@ describe("what a round shows", () => {
 
 describe("members as observed", () => {
   const change = changeWithout(4, [3]);
-  const observed = (so = healthyWorld(4, [master(3)])) => {
-    const view = so.hosts[master(0)];
+  const observed = (state = healthyWorld(4, [master(3)])) => {
+    const view = state.hosts[master(0)];
     assert.ok(isReachable(view) && view.etcd !== undefined);
-    return observedMembers(so, change, view.etcd);
+    return observedMembers(state, change, view.etcd);
   };
   const counted = (id: string, revision: string, version: string): SurveyedMember => {
     const text = statusJson(id, revision).replace("3.2.32", version);
-    const [one] = Object.values(withStatus({ m: { id, url: "x" } }, probed({ "status:0": [text, 0] })));
-    assert.ok(one);
-    return one;
+    const [member] = Object.values(withStatus({ m: { id, url: "x" } }, probed({ "status:0": [text, 0] })));
+    assert.ok(member);
+    return member;
   };
   it("without a survey no revision is known: each host was asked at a moment of its own", () =>
     assert.deepEqual(
@@ -294,9 +295,9 @@ describe("members as observed", () => {
   });
   for (const version of ["", "3", "\x1b[2J3.4.1", "three.four"])
     it(`"${JSON.stringify(version)}" is no version`, () => {
-      const so = withEtcd(healthyWorld(4), ({ status }) => ({ status: status && { ...status, version } }));
+      const state = withEtcd(healthyWorld(4), ({ status }) => ({ status: status && { ...status, version } }));
       assert.deepEqual(
-        observed(so).map((one) => one.version),
+        observed(state).map((member) => member.version),
         ["", "", "", ""],
       );
     });

@@ -70,16 +70,18 @@ for (const [picture, leaving, acknowledge, removals, before, after] of ACCEPTED)
     assert.deepEqual(decision.reasons, []);
     assert.equal(decision.verdict, "go");
     assert.deepEqual(
-      decision.removals.map((one) => `${one.name}: ${stateInWords(one.before)} → ${stateInWords(one.after)}`),
+      decision.removals.map(
+        (removal) => `${removal.name}: ${stateInWords(removal.before)} → ${stateInWords(removal.after)}`,
+      ),
       removals,
     );
     assert.deepEqual(
-      decision.removals.map(({ id }) => members.find((one) => one.id === id)?.name),
+      decision.removals.map(({ id }) => members.find((member) => member.id === id)?.name),
       decision.order,
     );
     assert.deepEqual(
       decision.order,
-      removals.map((one) => one.charAt(0)),
+      removals.map((removal) => removal.charAt(0)),
     );
     assert.deepEqual(decision.tolerance, { before, after });
   });
@@ -212,7 +214,7 @@ function modelOf(members: readonly ObservedMember[]): QuorumState {
 /** Every order of a list. */
 function orders<T>(list: readonly T[]): T[][] {
   if (list.length === 0) return [[]];
-  return list.flatMap((one) => orders(list.filter((other) => other !== one)).map((rest) => [one, ...rest]));
+  return list.flatMap((entry) => orders(list.filter((other) => other !== entry)).map((rest) => [entry, ...rest]));
 }
 
 test("no other order has more fault tolerance at any step", () => {
@@ -224,8 +226,8 @@ test("no other order has more fault tolerance at any step", () => {
       fc.nat(8),
       (marks, stay, leader) => {
         const stayers = "stuvw".slice(0, stay).split("");
-        const leavers = marks.map((mark, index) => `${"abcd".charAt(index)}${mark}`);
-        const members = cluster([...stayers, ...leavers].join(" ")).map((each, at) => ({
+        const going = marks.map((mark, index) => `${"abcd".charAt(index)}${mark}`);
+        const members = cluster([...stayers, ...going].join(" ")).map((each, at) => ({
           ...each,
           leader: at === leader,
         }));
@@ -239,8 +241,8 @@ test("no other order has more fault tolerance at any step", () => {
           for (const [n, tolerance] of tolerances.entries())
             assert.ok(tolerance <= (removals[n]?.after.tolerance ?? -9));
           // a plan of that order is refused exactly where it gives up what the other one has
-          const exposed = tolerances.some((one, n) => one <= 0 && (removals[n]?.after.tolerance ?? 0) > 0);
-          const without = tolerances.some((one) => one < 0);
+          const exposed = tolerances.some((tolerance, n) => tolerance <= 0 && (removals[n]?.after.tolerance ?? 0) > 0);
+          const without = tolerances.some((tolerance) => tolerance < 0);
           const planned = decideRemovals({ ...question, planned: order.map(({ name }) => name) });
           assert.equal(planned.verdict, exposed || without ? "refuse" : "go");
           compared++;
@@ -271,7 +273,7 @@ test("behind by exactly what is allowed is no lag, and only survivors are judged
   assert.equal(decideRemovals({ members: behind(largestLag), leaving: ["d"], acknowledge: [] }).verdict, "go");
   assert.equal(decideRemovals({ members: behind(largestLag + 1n), leaving: ["d"], acknowledge: [] }).verdict, "refuse");
   assert.equal(decideRemovals({ members: behind(largestLag + 1n), leaving: ["b"], acknowledge: [] }).verdict, "go");
-  // what a leaving member knows is the cluster's all the same
+  // a leaving member's revision counts for the cluster too
   assert.equal(
     decideRemovals({ members: behind(-largestLag - 1n), leaving: ["b"], acknowledge: [] }).verdict,
     "refuse",

@@ -44,7 +44,7 @@ const status = (text: string): unknown =>
   etcdctl.parseEndpointStatus(text).map(({ endpoint, leaderId, version, dbSize, raftIndex, revision, errors }) => {
     assert.match(version, /^3\.\d\.\d\d$/);
     assert.ok(dbSize >= 20_480 && BigInt(raftIndex) > 3n && BigInt(revision) > 0n);
-    return `${memberAt(endpoint, 0)} ${leaderId === "0" ? "none" : "leader"}${errors.map((one) => ` ${one.replace(/^memberID:\d+ /, "").trim()}`).join("")}`;
+    return `${memberAt(endpoint, 0)} ${leaderId === "0" ? "none" : "leader"}${errors.map((message) => ` ${message.replace(/^memberID:\d+ /, "").trim()}`).join("")}`;
   });
 const led = ["m1 leader", "m2 leader", "m3 leader"];
 const alarms = (text: string): unknown => etcdctl.parseAlarms(text).map(({ alarm }) => alarm);
@@ -113,7 +113,7 @@ const otherwise: Readonly<Record<string, readonly ReadingCase[]>> = {
   "3.4.23": [
     ["endpoint status of the one down, json", status, []],
     ["endpoint status, no quorum, json", status, ["m1 none etcdserver: no leader"]],
-    ["endpoint status, NOSPACE, json", status, led.map((one) => `${one} alarm:NOSPACE`)],
+    ["endpoint status, NOSPACE, json", status, led.map((leader) => `${leader} alarm:NOSPACE`)],
     ["member list, a learner unstarted", readMemberNames, unstarted],
     ["member list, a learner", readMemberNames, [...three, "m4 m4 m4"]],
     ["v2 member list, a learner", readMemberNames, [...three, "m4 m4 m4"]],
@@ -125,8 +125,8 @@ const otherwise: Readonly<Record<string, readonly ReadingCase[]>> = {
 for (const version of versions)
   describe(`etcdctl ${version}`, () => {
     const answers = recordedAnswers(version);
-    const own = otherwise[version] ?? [];
-    const table = [...rows.filter(([name]) => own.every(([other]) => other !== name)), ...own];
+    const cases = otherwise[version] ?? [];
+    const table = [...rows.filter(([name]) => cases.every(([other]) => other !== name)), ...cases];
     for (const [name, read, expected, together = expected] of table) {
       it(name, () => {
         const { stdout, stderr, merged = stdout + stderr } = answers[name] ?? assert.fail("it was not recorded");

@@ -41,12 +41,12 @@ for (const shell of shells)
         /member\.removed-run is there already$/m,
       ],
     ];
-    for (const [what, so, told] of cases)
+    for (const [what, arrange, expected] of cases)
       it(`not done: ${what}`, async () => {
-        so();
+        arrange();
         const { code, stderr } = await run();
         assert.equal(code, 1);
-        assert.match(stderr, told);
+        assert.match(stderr, expected);
         assert.equal(host.read("etcd of it/member/snap/db"), "data");
       });
   });

@@ -26,7 +26,7 @@ describe("a configuration", () => {
     const { config } = dropHostServers(api, there);
     assert.notEqual(config, api);
     assert.deepEqual(
-      [api, config].map((one) => serverEntries(one).map(({ server }) => server)),
+      [api, config].map((entry) => serverEntries(entry).map(({ server }) => server)),
       [["m1", "m2"], ["m2"]],
     );
   });

@@ -6,8 +6,8 @@ import { HaproxyConfig } from "../../../providers/openshift/haproxy/config.ts";
 import {
   disableHostServers,
   dropHostServers,
-  serverEntries,
   hostServerEntries,
+  serverEntries,
 } from "../../../providers/openshift/haproxy/edit.ts";
 import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
 import { dropServers, serversOf } from "./one-file.ts";
@@ -139,7 +139,7 @@ describe("several files", () => {
 });
 
 describe("what names a leaving server is refused, with its file and line", () => {
-  const own: string[] = [
+  const lines: string[] = [
     "use-server m1 if TRUE",
     "use-server m1 unless { src 10.0.0.0/8 }",
     "server m3 10.0.0.3 track m1",
@@ -166,7 +166,7 @@ describe("what names a leaving server is refused, with its file and line", () =>
     "bind rhttp@api/m1",
   ];
   const places = [
-    ...own.map((line) => ({
+    ...lines.map((line) => ({
       line,
       config: configOf(["global"], [...api, line]),
       at: /^\/etc\/haproxy\/1\.cfg line 4 /,
@@ -301,7 +301,7 @@ describe("bindsFor", () => {
     assert.deepEqual(bindsFor(configOf(backends), [{ name: "x", addresses: ["10.9.9.9"] }]), []);
   });
 
-  const own = "listen own 6  22623";
+  const section = "listen own 6  22623";
   const cases: [string, string[], string[]][] = [
     [
       "use_backend",
@@ -342,7 +342,7 @@ describe("bindsFor", () => {
     ["haproxy 1.5", ["frontend f *:5000", "default_backend api", "listen stats :9000"], ["frontend f 1 * 5000"]],
   ];
   for (const [why, lines, expected] of cases) {
-    it(why, () => assert.deepEqual(binds(...lines), [...expected, own]));
+    it(why, () => assert.deepEqual(binds(...lines), [...expected, section]));
   }
 });
 

@@ -27,7 +27,7 @@ const formsFolder = new URL("../../fixtures/haproxy/forms/", import.meta.url);
 export const formText = (file: string): string => readFileSync(new URL(file, formsFolder), "utf8");
 
 const host = (name: string, ...addresses: string[]): HostIdentity => ({ name, addresses });
-const one = host("master-1.example.com", "192.0.2.11");
+const candidate = host("master-1.example.com", "192.0.2.11");
 const two = host("master-2.example.com", "192.0.2.12");
 const three = host("master-3.example.com", "192.0.2.13");
 
@@ -37,11 +37,11 @@ export const forms: readonly Form[] = [
   { file: "commented.cfg", who: two, drop: [22] },
   { file: "commented.cfg", who: three, drop: [25] },
   { file: "conditional.cfg", who: two, drop: [34] },
-  { file: "quoted.cfg", who: one, drop: [22] },
+  { file: "quoted.cfg", who: candidate, drop: [22] },
   { file: "quoted.cfg", who: two, drop: [23] },
   { file: "quoted.cfg", who: three, drop: [24] },
   { file: "quoted.cfg", who: host("master-4.example.com", "192.0.2.14"), drop: [25] },
-  { file: "options.cfg", who: one, drop: [29, 39] },
+  { file: "options.cfg", who: candidate, drop: [29, 39] },
   { file: "options.cfg", who: two, drop: [30, 40] },
   { file: "options.cfg", who: three, drop: [31, 41] },
   { file: "many-backends.cfg", who: host("master-2.example.com", "192.0.2.2"), drop: [30, 35, 55, 60] },
@@ -53,7 +53,7 @@ export const forms: readonly Form[] = [
   { file: "stick.cfg", who: host("lb-1", "192.0.2.11"), drop: [24, 31] },
   { file: "keepalived.cfg", who: host("lb-b", "192.0.2.12"), drop: [22] },
   { file: "healthz.cfg", who: two, drop: [26, 35] },
-  { file: "threads.cfg", who: one, drop: [40, 46] },
+  { file: "threads.cfg", who: candidate, drop: [40, 46] },
   {
     file: "threads.cfg",
     who: three,

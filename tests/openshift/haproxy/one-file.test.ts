@@ -228,10 +228,10 @@ describe("serversFor", () => {
     ));
   it("as serversOf has them, and none of another host", () => {
     const all = serversOf(config);
-    for (const one of serversFor(config, host))
+    for (const entry of serversFor(config, host))
       assert.deepEqual(
-        one,
-        all.find(({ line }) => line === one.line),
+        entry,
+        all.find(({ line }) => line === entry.line),
       );
     assert.deepEqual(serversFor(config, { name: "m2", addresses: ["192.168.55.1"] }), []);
   });

@@ -7,8 +7,8 @@ import { type BalancerFacts, balancerFacts } from "../../../providers/openshift/
 import {
   type BalancerProbe,
   balancerProbe,
-  portOfApi,
   balancerProbeOptions,
+  portOfApi,
 } from "../../../providers/openshift/haproxy/probe.ts";
 import { answerParts } from "../../../providers/openshift/host/framed-answers.ts";
 import { asMasters } from "../../../providers/openshift/host/roles.ts";
@@ -25,7 +25,7 @@ const asked: BalancerProbe = {
 
 let host: PlayedHost;
 const hosts: PlayedHost[] = [];
-after(() => hosts.forEach((one) => one.remove()));
+after(() => hosts.forEach((host) => host.remove()));
 beforeEach(() => fresh());
 
 /** A host whose haproxy prints its words and its environment, and whose other fakes answer nothing. */
@@ -42,8 +42,10 @@ function fresh(more: readonly string[] = ["bash"]): void {
 const unitRunsAs = (pid: string): void =>
   host.unit({ LoadState: "loaded", ActiveState: "active", CanReload: "yes", MainPID: pid });
 /** A haproxy runs with these words, in the folder of the host unless another is given. */
-const startHaproxy = (words: readonly string[], o: Parameters<PlayedHost["process"]>[1] = {}): void =>
-  unitRunsAs(host.process(["/usr/sbin/haproxy", ...words], { exe: host.at("sbin/haproxy"), cwd: host.folder, ...o }));
+const startHaproxy = (words: readonly string[], options: Parameters<PlayedHost["process"]>[1] = {}): void =>
+  unitRunsAs(
+    host.process(["/usr/sbin/haproxy", ...words], { exe: host.at("sbin/haproxy"), cwd: host.folder, ...options }),
+  );
 
 interface ProbeAnswer {
   readonly facts: BalancerFacts;
@@ -54,12 +56,12 @@ interface ProbeAnswer {
   part(name: string): string;
 }
 async function probeBalancer(over: Partial<BalancerProbe> = {}, shell = "dash"): Promise<ProbeAnswer> {
-  const o = { ...asked, config: host.at("haproxy.cfg"), ...over };
-  const { code, stdout, stderr } = await host.run(balancerProbe(o), shell);
+  const options = { ...asked, config: host.at("haproxy.cfg"), ...over };
+  const { code, stdout, stderr } = await host.run(balancerProbe(options), shell);
   assert.deepEqual([code, stderr.replace(/.*\/proc\/0\/cmdline.*\n/, "")], [0, ""]);
   const parts = answerParts(stdout);
   const part = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString();
-  const facts = balancerFacts(stdout, o.config);
+  const facts = balancerFacts(stdout, options.config);
   const paths = [...parts.keys()]
     .filter((name) => name.startsWith("path:"))
     .map((name) => part(name).replace(`${host.folder}/`, ""));
@@ -83,8 +85,8 @@ describe("the script", () => {
         api: "[fd00::5]:443",
         names: ["a.example.com"],
       };
-      for (const o of [asked, odd, { ...asked, api: "api.example.com:443" }])
-        assert.equal(syntaxOf(balancerProbe(o), shell), "");
+      for (const options of [asked, odd, { ...asked, api: "api.example.com:443" }])
+        assert.equal(syntaxOf(balancerProbe(options), shell), "");
     });
   it("portOf", () => {
     for (const [api, port] of [
@@ -140,7 +142,7 @@ for (const shell of shells)
     ];
     for (const [what, words, paths, options] of cases)
       it(what, async () => {
-        for (const path of paths.filter((one) => !one.startsWith("/"))) host.file(path, `# ${path}\n`);
+        for (const path of paths.filter((path) => !path.startsWith("/"))) host.file(path, `# ${path}\n`);
         startHaproxy(words);
         const seen = await probeBalancer({ config: host.at(paths[0] ?? "") }, shell);
         assert.deepEqual([seen.paths, seen.facts.options], [paths, options]);

@@ -7,8 +7,8 @@ import { dropHostServers } from "../../../providers/openshift/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/openshift/haproxy/lines.ts";
 import {
   type KnownLines,
-  restoreHostServers,
   knownLinesOf,
+  restoreHostServers,
 } from "../../../providers/openshift/haproxy/remembered-lines.ts";
 import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
 
@@ -291,10 +291,10 @@ describe("properties", () => {
           file.flatMap((each, nth) => [
             { text: `backend s${nth}`, n: -1 },
             { text: "  server first 10.9.9.8:1", n: -1 },
-            ...each.map((one, at) =>
-              typeof one === "string"
-                ? { text: one, n: -1 }
-                : { text: `  server s${at} ${addressOf(one.n)}:8443${one.options}`, n: one.n },
+            ...each.map((entry, at) =>
+              typeof entry === "string"
+                ? { text: entry, n: -1 }
+                : { text: `  server s${at} ${addressOf(entry.n)}:8443${entry.options}`, n: entry.n },
             ),
             { text: "  server last 10.9.9.9:1", n: -1 },
           ]),

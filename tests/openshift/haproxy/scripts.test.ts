@@ -7,11 +7,11 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";
 import { after, beforeEach, describe, it } from "node:test";
 import {
-  type ServerDrain,
   type BalancerProof,
   type ExpectedServer,
-  drainScript,
+  type ServerDrain,
   balancerExitCodes,
+  drainScript,
   proofScript,
   reloadScript,
   tellScript,
@@ -26,7 +26,7 @@ const [m0, m1, m3] = [line("master0"), line("master1"), line("master3")];
 
 let host: PlayedHost;
 const hosts: PlayedHost[] = [];
-after(() => hosts.forEach((one) => one.remove()));
+after(() => hosts.forEach((host) => host.remove()));
 beforeEach(() => {
   host = new PlayedHost();
   hosts.push(host);
@@ -73,7 +73,7 @@ describe("every script", () => {
 });
 
 describe("tellScript", () => {
-  const told = (...said: readonly string[]): Promise<Answer> => host.run(tellScript("/run/my haproxy/s", said));
+  const answerTo = (...lines: readonly string[]): Promise<Answer> => host.run(tellScript("/run/my haproxy/s", lines));
   for (const [release, answer] of [
     ["1.5", fixture("set-server-1.5.txt")],
     ["2.6", fixture("set-server-2.6.txt")],
@@ -81,7 +81,7 @@ describe("tellScript", () => {
     it(`each order in its turn, to that socket; ${release} answers with an empty line`, async () => {
       host.file("ok", answer);
       host.socket("", 'set*) cat "$HERE/ok" ;;');
-      assert.deepEqual(await told("set server a/b state ready", "set server a/c state ready"), {
+      assert.deepEqual(await answerTo("set server a/b state ready", "set server a/c state ready"), {
         code: 0,
         stdout: "",
         stderr: "",
@@ -100,7 +100,7 @@ describe("tellScript", () => {
     it(`a refusal ends it: ${refusal}`, async () => {
       host.file("no", fixture(refusal));
       host.socket("", '*b*) cat "$HERE/no" ;;');
-      const { code, stdout } = await told("order a", "order b", "order c");
+      const { code, stdout } = await answerTo("order a", "order b", "order c");
       assert.equal(code, balancerExitCodes.refused);
       assert.deepEqual(orders(), ["order a", "order b"]);
       const [first = "", ...more] = stdout.trimEnd().split("\n");
@@ -109,7 +109,7 @@ describe("tellScript", () => {
     });
   it("a socket that does not answer is no consent", async () => {
     host.fake("socat", 'echo "socat: E connect: Connection refused" >&2; exit 1');
-    const { code, stdout } = await told("order a");
+    const { code, stdout } = await answerTo("order a");
     assert.deepEqual(
       [code, stdout],
       [87, "haproxy was told: order a; it said: socat: E connect: Connection refused\n"],
@@ -117,10 +117,10 @@ describe("tellScript", () => {
   });
   it("an empty answer of a client that failed neither", async () => {
     host.fake("socat", "exit 1");
-    assert.deepEqual((await told("order a")).code, 87);
+    assert.deepEqual((await answerTo("order a")).code, 87);
   });
   it("without a client it is said that there is none", async () =>
-    assert.match((await told("order a")).stdout, /it said: neither socat nor python is on this host/));
+    assert.match((await answerTo("order a")).stdout, /it said: neither socat nor python is on this host/));
 });
 
 describe("drainScript", () => {
@@ -247,11 +247,11 @@ describe("drainScript", () => {
       const ending = drain({ ...here, seconds: 55 });
       // once it has counted
       while (host.read("counted").length < 2) await new Promise((resolve) => setTimeout(resolve, 20));
-      for (const one of ours) one.destroy();
+      for (const socket of ours) socket.destroy();
       assert.match((await ending).stdout, /^sessions 3 \d+\n(sessions [1-3] \d+\n)*sessions 0 [1-9]\d*\n$/);
     } finally {
-      for (const one of [...ours, theirs]) one.destroy();
-      for (const one of servers) one.close();
+      for (const socket of [...ours, theirs]) socket.destroy();
+      for (const server of servers) server.close();
     }
   });
 });
@@ -283,11 +283,11 @@ describe("reloadScript", () => {
     ["it is configured to restart", true, {}, "restart haproxy.service"],
   ];
   for (const shell of shells)
-    for (const [what, restart, shows, told] of cases)
-      it(`${what}: ${told} (${shell})`, async () => {
+    for (const [what, restart, shows, message] of cases)
+      it(`${what}: ${message} (${shell})`, async () => {
         assert.deepEqual(await load(restart, shows, undefined, shell), { code: 0, stdout: "", stderr: "" });
-        const first = told.startsWith("restart") ? "reset-failed haproxy.service\n" : "";
-        assert.equal(host.read("told"), `${first}${told}\n`);
+        const first = message.startsWith("restart") ? "reset-failed haproxy.service\n" : "";
+        assert.equal(host.read("told"), `${first}${message}\n`);
       });
   it("a failure: exit 88, what systemctl said, and the end of the journal", async () => {
     const { code, stdout } = await load(false, {}, 'echo "Job for haproxy.service failed." >&2; exit 1');
@@ -414,7 +414,7 @@ describe("proofScript", () => {
     assert.equal(
       stdout,
       ["/master0 is DOWN", "/master1 is not there", "/master3 is still there"]
-        .map((one) => `atomic-openshift-api${one}\n`)
+        .map((message) => `atomic-openshift-api${message}\n`)
         .join(""),
     );
   });
@@ -498,8 +498,8 @@ describe("proofScript", () => {
       assert.equal(
         stdout,
         Object.entries(servers)
-          .filter(([, said]) => said !== "")
-          .map(([server, said]) => `atomic-openshift-api/${server} ${said}\n`)
+          .filter(([, output]) => output !== "")
+          .map(([server, output]) => `atomic-openshift-api/${server} ${output}\n`)
           .join(""),
       );
     });

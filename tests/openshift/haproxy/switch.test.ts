@@ -7,7 +7,7 @@ import { dropHostServers } from "../../../providers/openshift/haproxy/edit.ts";
 import { apiLines, servedAlone } from "../../../providers/openshift/haproxy/switch.ts";
 import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
 
-const [one, two, three] = [1, 2, 3].map((n): HostIdentity => ({
+const [host, two, three] = [1, 2, 3].map((n): HostIdentity => ({
   name: `master-${n}`,
   addresses: [`192.0.2.1${n}`],
 })) as [HostIdentity, HostIdentity, HostIdentity];
@@ -25,16 +25,16 @@ describe("a line without a port takes the client's", () => {
       `${api}listen apps\n${ports.map((port) => `    bind *:${port}\n`).join("")}    server master-1 192.0.2.11 check port 80\n`,
     );
   it("the router's pool is none of the API", () => {
-    assert.deepEqual(servedAlone(config([80, 443]), one, [three]), []);
-    assert.equal(apiLines(config([80, 443]), one).length, 1);
+    assert.deepEqual(servedAlone(config([80, 443]), host, [three]), []);
+    assert.equal(apiLines(config([80, 443]), host).length, 1);
   });
   it("one behind the API's port is", () =>
-    assert.deepEqual(servedAlone(config([8443]), one, [three]), ["listen apps"]));
+    assert.deepEqual(servedAlone(config([8443]), host, [three]), ["listen apps"]));
 });
 
 it("two lines of one name are two servers", () => {
   const config = configOf(api.replace("server master-3", "server master-2"));
-  assert.deepEqual(servedAlone(config, one, [three]), []);
+  assert.deepEqual(servedAlone(config, host, [three]), []);
   assert.deepEqual(
     dropHostServers(config, three).dropped.map(({ line }) => line),
     [5],
@@ -42,9 +42,9 @@ it("two lines of one name are two servers", () => {
 });
 
 it("a pool that the leaving master served alone is left empty once that is accepted", () => {
-  const own = "listen master-3-alone\n    bind *:18443\n    server master-3 192.0.2.13:8443 check\n";
-  assert.throws(() => dropHostServers(configOf(api + own), three, []), /acknowledge `lone-server:master-3-alone`/);
-  const { config, dropped } = dropHostServers(configOf(api + own), three, ["lone-server:master-3-alone"]);
+  const section = "listen master-3-alone\n    bind *:18443\n    server master-3 192.0.2.13:8443 check\n";
+  assert.throws(() => dropHostServers(configOf(api + section), three, []), /acknowledge `lone-server:master-3-alone`/);
+  const { config, dropped } = dropHostServers(configOf(api + section), three, ["lone-server:master-3-alone"]);
   assert.deepEqual(
     dropped.map(({ section }) => section),
     ["listen api", "listen master-3-alone"],
@@ -63,7 +63,7 @@ backend api
 backend apps
     server infra-1 192.0.2.21:443 check
 `;
-  const names = (rule: string) => sniNamesFor(configOf(frontend(rule)), [one, two]);
+  const names = (rule: string) => sniNamesFor(configOf(frontend(rule)), [host, two]);
   assert.deepEqual(names("use_backend api if { req_ssl_sni -i openshift.example.com }"), ["openshift.example.com"]);
   assert.deepEqual(names("use_backend api if { req.ssl_sni -m str a.example.com b.example.com }"), [
     "a.example.com",

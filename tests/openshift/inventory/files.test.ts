@@ -5,16 +5,16 @@ import { planInventory } from "../../../providers/ansible-inventory/plan.ts";
 import { renderSteps } from "../../../providers/change/show.ts";
 import type { World } from "../../../providers/change/world.ts";
 import { withRole } from "../../../providers/openshift/host/roles.ts";
-import { editInventories, type FirstOfGroup } from "../../../providers/openshift/inventory/edit.ts";
+import { type FirstOfGroup, editInventories } from "../../../providers/openshift/inventory/edit.ts";
 import { surplusCopies } from "../../../providers/openshift/inventory/facts.ts";
 import {
   type NamedText,
-  inventoryGroups,
   hostsInGroupOrder,
+  inventoryGroups,
   readInventories,
 } from "../../../providers/openshift/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/openshift/inventory/texts.ts";
-import { worldAfter, fileFactsOf, removalPlanOf } from "../../change/world.ts";
+import { fileFactsOf, removalPlanOf, worldAfter } from "../../change/world.ts";
 import { judgeInTexts as judge } from "../../preflight/judged.ts";
 
 const asNamedTexts = (texts: Readonly<Record<string, string>>): NamedText[] =>
@@ -153,17 +153,17 @@ describe("AnsibleInventory of a folder", () => {
     },
   };
   it("variables of a host that leaves are told, and moved only when asked", () => {
-    const told = (so: typeof change) =>
-      judge(beside, so, withRole(change.stays, "master")).notes.filter((note) => /_vars/.test(note));
+    const messageFrom = (wanted: typeof change) =>
+      judge(beside, wanted, withRole(change.stays, "master")).notes.filter((note) => /_vars/.test(note));
     const inventory = { ...change.settings.inventory, moveHostVars: true };
     const asked = { ...change, settings: { ...change.settings, inventory } };
     const names =
       "this machine: /srv/group_vars/all.yml names a host that leaves (line 3, 8): look whether that is still right";
     assert.deepEqual(
-      told(change).map((note) => note.replace(/ has variables .*/, "")),
+      messageFrom(change).map((note) => note.replace(/ has variables .*/, "")),
       ["this machine: /srv/host_vars/master-3.example.com", "this machine: /srv/host_vars/192.168.55.21.yaml", names],
     );
-    assert.deepEqual(told(asked), [names]);
+    assert.deepEqual(messageFrom(asked), [names]);
     assert.deepEqual(
       planInventory(beside, change).map((step) => step.do),
       ["edit-inventory"],

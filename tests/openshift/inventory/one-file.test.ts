@@ -284,7 +284,7 @@ describe("restoreHost of an INI inventory", () => {
   });
 
   const previous = "[g]\nm0\n# first\nm1 k=v\nm2\n[h]\nm[0:2] a=b\n";
-  const one = host("m1");
+  const candidate = host("m1");
   const cases: { why: string; text: string; restored: string }[] = [
     { why: "is already there", text: "[g]\nm1\n[h]\nm1\n", restored: "[g]\nm1\n[h]\nm1\n" },
     {
@@ -311,16 +311,16 @@ describe("restoreHost of an INI inventory", () => {
     },
   ];
   for (const { why, text, restored } of cases) {
-    it(`when it ${why}`, () => assert.equal(restoreToInventory(text, previous, one, "ini").text, restored));
+    it(`when it ${why}`, () => assert.equal(restoreToInventory(text, previous, candidate, "ini").text, restored));
   }
 
   it("ends a line that was the last and is not any more", () => {
-    assert.equal(restoreToInventory("[g]\na\n[h]\nb\n", "[g]\na\nm1", one, "ini").text, "[g]\na\nm1\n[h]\nb\n");
-    assert.equal(restoreToInventory("[g]\r\na", "[g]\r\na\r\nm1", one, "ini").text, "[g]\r\na\r\nm1");
+    assert.equal(restoreToInventory("[g]\na\n[h]\nb\n", "[g]\na\nm1", candidate, "ini").text, "[g]\na\nm1\n[h]\nb\n");
+    assert.equal(restoreToInventory("[g]\r\na", "[g]\r\na\r\nm1", candidate, "ini").text, "[g]\r\na\r\nm1");
   });
 
   it("counts lines in the returned text", () => {
-    const { text, restored } = restoreToInventory("[h]\nm0 a=b\nm2 a=b\n[g]\nm0\n", previous, one, "ini");
+    const { text, restored } = restoreToInventory("[h]\nm0 a=b\nm2 a=b\n[g]\nm0\n", previous, candidate, "ini");
     assert.equal(text, "[h]\nm[0:2] a=b\n[g]\nm0\nm1 k=v\n");
     assert.deepEqual(restored, [
       { group: "h", line: 2 },
@@ -329,7 +329,10 @@ describe("restoreHost of an INI inventory", () => {
   });
 
   it("refuses when the group is gone", () => {
-    assert.throws(() => restoreToInventory("[g]\n", previous, one, "ini"), refusal(/\[h\] is no longer .*line 7/));
+    assert.throws(
+      () => restoreToInventory("[g]\n", previous, candidate, "ini"),
+      refusal(/\[h\] is no longer .*line 7/),
+    );
   });
 });
 
@@ -524,11 +527,14 @@ describe("properties", () => {
 
   it("a host leaves every group, nobody else does, and comes back byte for byte", () => {
     fc.assert(
-      fc.property(inventory, who, (text, leaver) => {
-        const after = dropFromInventory(text, leaver, "ini");
-        assert.deepEqual(groupsOfText(after.text), groupsWithout(groupsOfText(text), leaver.name, ...leaver.addresses));
-        assert.deepEqual(dropFromInventory(after.text, leaver, "ini"), { text: after.text, dropped: [] });
-        assert.equal(restoreToInventory(after.text, text, leaver, "ini").text, text);
+      fc.property(inventory, who, (text, leaving) => {
+        const after = dropFromInventory(text, leaving, "ini");
+        assert.deepEqual(
+          groupsOfText(after.text),
+          groupsWithout(groupsOfText(text), leaving.name, ...leaving.addresses),
+        );
+        assert.deepEqual(dropFromInventory(after.text, leaving, "ini"), { text: after.text, dropped: [] });
+        assert.equal(restoreToInventory(after.text, text, leaving, "ini").text, text);
       }),
       { numRuns: 1000 },
     );
@@ -536,8 +542,8 @@ describe("properties", () => {
 
   it("lines that do not name the host stay as they are", () => {
     fc.assert(
-      fc.property(inventory, who, (text, leaver) => {
-        const { text: after, dropped } = dropFromInventory(text, leaver, "ini");
+      fc.property(inventory, who, (text, leaving) => {
+        const { text: after, dropped } = dropFromInventory(text, leaving, "ini");
         const touched = new Set(dropped.map(({ line }) => line));
         const untouched = text.split(/(?<=\n)/).filter((_, at) => !touched.has(at + 1));
         const left = after.split(/(?<=\n)/);

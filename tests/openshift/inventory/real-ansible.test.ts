@@ -14,9 +14,9 @@ import { type InventoryForm, inventoryForm } from "../../../providers/openshift/
 import { type ResolvedInventory, resolveInventory } from "../../../providers/openshift/inventory/model/resolve.ts";
 import { Refusal } from "../../../providers/text/refusal.ts";
 import {
-  readWithAnsible,
   type AnsibleCase,
   type AnsibleReading,
+  readWithAnsible,
   withoutAnsible,
 } from "../../ansible-inventory/ansible.ts";
 import { extension, iniInventory, yamlInventory } from "./forms.ts";
@@ -62,7 +62,7 @@ const caseOf = ({ files, resolved }: Ours): AnsibleCase => ({
   values: valuesIn(resolved),
 });
 
-/** Ours in the words of `Seen`. */
+/** Our reading in the form of an `AnsibleReading`. */
 function spelt(resolved: ResolvedInventory, seen: Exclude<AnsibleReading, { error: string }>) {
   const values = new Map(valuesIn(resolved).map(([form, text], at) => [`${form} ${text}`, seen.values[at] ?? ""]));
   const hosts = [...resolved.hosts].map(([name, host]) => {
@@ -133,14 +133,14 @@ function textAfterEdit(text: string, edit: () => { text: string }): string[] {
   }
 }
 
-const leavers = [who("m1", "10.0.0.2"), who("m2"), who("mb.example.com", "10.0.0.3")];
+const leaving = [who("m1", "10.0.0.2"), who("m2"), who("mb.example.com", "10.0.0.3")];
 const runs = { numRuns: Number(process.env["RUNS"] ?? 100), seed: Number(process.env["SEED"] ?? 20261130) };
 
 test("generated INI inventories", { skip: withoutAnsible }, (t) =>
-  t.diagnostic(askAll(fc.sample(iniInventory, runs), "ini", leavers)),
+  t.diagnostic(askAll(fc.sample(iniInventory, runs), "ini", leaving)),
 );
 test("generated YAML inventories", { skip: withoutAnsible }, (t) =>
-  t.diagnostic(askAll(fc.sample(yamlInventory, runs), "yaml", leavers)),
+  t.diagnostic(askAll(fc.sample(yamlInventory, runs), "yaml", leaving)),
 );
 
 test("several files together", { skip: withoutAnsible }, (t) => {
@@ -157,7 +157,7 @@ test("several files together", { skip: withoutAnsible }, (t) => {
       ["yaml", yaml[at] ?? ""],
     ];
     const parts = [first, second, third].filter(
-      (one): one is FormText => one !== undefined && read(one).resolved !== undefined,
+      (form): form is FormText => form !== undefined && read(form).resolved !== undefined,
     );
     return [read(...parts), read(...parts.toReversed())];
   });
@@ -197,12 +197,12 @@ m[1:4] x="{'d': {'e': 4}}"
   );
   const all = edits
     .flat()
-    .map((one): AnsibleCase => ({ ...caseOf({ files: [one], resolved: undefined }), merge: true }));
-  const seen = readWithAnsible([...all, ...all.slice(0, 4).map((one) => ({ ...one, merge: false }))]);
+    .map((form): AnsibleCase => ({ ...caseOf({ files: [form], resolved: undefined }), merge: true }));
+  const seen = readWithAnsible([...all, ...all.slice(0, 4).map((example) => ({ ...example, merge: false }))]);
   const hostsOf = (at: number) => {
-    const one = seen[at];
-    assert.ok(one !== undefined && !("error" in one), JSON.stringify(one));
-    return one.hosts;
+    const reading = seen[at];
+    assert.ok(reading !== undefined && !("error" in reading), JSON.stringify(reading));
+    return reading.hosts;
   };
   for (const at of edits.keys()) {
     const { m1, ...rest } = hostsOf(2 * at);

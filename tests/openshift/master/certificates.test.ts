@@ -1,4 +1,4 @@
-/** When certificates end: the question by the real sh, the reader, and what Preflight makes of it is in `etcd-health.test.ts`. */
+/** When certificates end: the question by the real sh, the reader, and what Preflight makes of it is in `etcd-membership/health.test.ts`. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";
@@ -18,8 +18,8 @@ function certificate(days: number): string {
 }
 const [short, long] = [certificate(5), certificate(700)];
 const dates = [short, long].map((pem) => {
-  const said = execFileSync("openssl", ["x509", "-noout", "-enddate"], { input: pem }).toString();
-  return Date.parse(said.slice("notAfter=".length)) / 1000;
+  const output = execFileSync("openssl", ["x509", "-noout", "-enddate"], { input: pem }).toString();
+  return Date.parse(output.slice("notAfter=".length)) / 1000;
 });
 const [soon, late] = [dates[0] ?? 0, dates[1] ?? 0];
 

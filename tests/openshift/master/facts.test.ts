@@ -12,28 +12,28 @@ import { clusterFacts } from "../../../providers/openshift/cluster/facts.ts";
 import { balancerFacts } from "../../../providers/openshift/haproxy/facts.ts";
 import { isReachable } from "../../../providers/openshift/host/facts.ts";
 import {
-  scriptInParts,
-  largestFile,
-  answerPartsInOrder,
   answerParts,
+  answerPartsInOrder,
+  largestFile,
+  scriptInParts,
 } from "../../../providers/openshift/host/framed-answers.ts";
 import { masterFacts, nodeFacts } from "../../../providers/openshift/master/facts.ts";
 import {
   type Given,
+  authorityFactsAt,
   balancerParts,
+  ca,
   clusterParts,
   configuredAt,
-  ca,
   etcdConfText,
-  sha256OfText,
-  memberIdOf,
   master,
   masterParts,
+  memberIdOf,
   nodeParts,
-  probedAt,
-  authorityFactsAt,
   printedProbe,
   probed,
+  probedAt,
+  sha256OfText,
   startedAt,
 } from "../../change/world.ts";
 
@@ -65,8 +65,8 @@ const markOf = (stdout: string): string => printedProbe(stdout).slice(0, 36);
 describe("partsOf: a mark in front of each part", () => {
   it("exit codes of checked parts stand behind the last `::`", () => {
     const parts = answerParts(probed({ a: ["x::0\n::9\ny\n", 3], b: ["", 0], c: "plain ::7" }));
-    const told = [...parts].map(([name, { state, bytes }]) => [name, state, Buffer.from(bytes).toString()]);
-    assert.deepEqual(told, [
+    const decoded = [...parts].map(([name, { state, bytes }]) => [name, state, Buffer.from(bytes).toString()]);
+    assert.deepEqual(decoded, [
       ["a", 3, "x::0\n::9\ny\n"],
       ["b", 0, ""],
       ["c", 0, "plain ::7"],

@@ -55,11 +55,11 @@ test("what goes is exactly the host's, in every mix of the two keys", () => {
       fc.array(url, { maxLength: 5 }),
       fc.array(url, { maxLength: 5 }),
       fc.constantFrom("\n", "\r\n"),
-      (one, two, eol) => {
+      (first, two, eol) => {
         const file = (a: string[], b: string[]): string =>
           `# x${eol}FLANNEL_ETCD="${["https://a:1", ...a].join(",")}"${eol}FLANNEL_ETCD_ENDPOINTS=${["https://b:1", ...b].join(",")}`;
         const stays = (each: string): boolean => each !== "https://192.168.55.21:2379";
-        assert.equal(dropEndpoint(file(one, two), host).text, file(one.filter(stays), two.filter(stays)));
+        assert.equal(dropEndpoint(file(first, two), host).text, file(first.filter(stays), two.filter(stays)));
       },
     ),
     { numRuns: 1000 },

@@ -31,20 +31,20 @@ const known = identitiesToKeep(world, same, memory({}));
 const other = "0123456789abcdef0123456789abcdef";
 /** As the cluster of these tests has them all. */
 const node = "1698832800";
-const machineOf = (so: World, n: number): string => {
-  const facts = so.hosts[master(n)];
+const machineOf = (state: World, n: number): string => {
+  const facts = state.hosts[master(n)];
   return isReachable(facts) ? facts.identity.machineId : "";
 };
-const reinstalled = (n: number, so = world): World =>
-  withMaster(so, master(n), ({ identity }) => ({ identity: { ...identity, machineId: other } }));
+const reinstalled = (n: number, state = world): World =>
+  withMaster(state, master(n), ({ identity }) => ({ identity: { ...identity, machineId: other } }));
 const replaced = (n: number): World =>
   withEtcd(world, ({ members }) => ({
-    members: members.map((one) => (one.id === memberIdOf(n) ? { ...one, id: "1122334455667788" } : one)),
+    members: members.map((member) => (member.id === memberIdOf(n) ? { ...member, id: "1122334455667788" } : member)),
   }));
 const withRisks = ({ leaves }: Change, ...risks: readonly string[]): Change =>
   changeWithout(4, m3 in leaves ? [3] : [], risks);
-const refusals = (so: World, asked: Change, was: RememberedHosts = known) =>
-  judge(so, asked, mastersOf(4), was).refusals;
+const refusals = (state: World, asked: Change, was: RememberedHosts = known) =>
+  judge(state, asked, mastersOf(4), was).refusals;
 
 describe("what is remembered", () => {
   it("machine ids of masters and load balancers, members and Nodes of masters", () => {
@@ -59,8 +59,8 @@ describe("what is remembered", () => {
     for (const none of [undefined, null, "text", 7]) assert.deepEqual(identitiesInState(none), {});
   });
   it("one that cannot be asked keeps what it was, and so does one that left", () => {
-    const so = unreachable(world, master(2));
-    assert.deepEqual(identitiesToKeep(so, same, memory(known))[master(2)], known[master(2)]);
+    const state = unreachable(world, master(2));
+    assert.deepEqual(identitiesToKeep(state, same, memory(known))[master(2)], known[master(2)]);
     assert.deepEqual(
       identitiesToKeep(removalPlanOf(3, []).world, changeWithout(3, []), memory(known))[master(3)],
       known[master(3)],
@@ -76,11 +76,11 @@ describe("what is remembered", () => {
     });
   });
   it("a text that is no id is never taken up", () => {
-    const so = withMaster(world, master(1), ({ identity }) => ({
+    const state = withMaster(world, master(1), ({ identity }) => ({
       identity: { ...identity, machineId: "cat: /etc/machine-id: No such file" },
     }));
-    assert.deepEqual(currentIdentities(so, same)[master(1)], { member: memberIdOf(1), node });
-    assert.deepEqual(refusals(so, change), []);
+    assert.deepEqual(currentIdentities(state, same)[master(1)], { member: memberIdOf(1), node });
+    assert.deepEqual(refusals(state, change), []);
   });
   it("the resource keeps it among its inputs, and judges by it", () => {
     const olds = { masters: mastersOf(4), known };
@@ -98,9 +98,9 @@ describe("a load balancer that is no longer declared", () => {
     return { ...of, settings: { ...of.settings, loadBalancers } };
   };
   const balancers = others(world.balancers);
-  const so = { ...world, balancers };
+  const state = { ...world, balancers };
   it("is refused for a removal: its pools would keep the host", () => {
-    const found = refusals(so, without(change));
+    const found = refusals(state, without(change));
     assert.equal(found.length, 1, found.join("\n"));
     assert.match(
       found[0] ?? "",
@@ -109,10 +109,10 @@ describe("a load balancer that is no longer declared", () => {
   });
   it("and forgotten once that is acknowledged, or told as it is", () => {
     const accepting = without(withRisks(change, `balancer-forgotten:${lb0}`));
-    assert.deepEqual(refusals(so, accepting), []);
-    assert.ok(!(lb0 in identitiesToKeep(so, accepting, memory(known))));
-    assert.deepEqual(refusals(so, without(same)), [], "nobody leaves");
-    const renamed = { ...so, balancers: { ...balancers, "lb-x": world.balancers[lb0] ?? assert.fail() } };
+    assert.deepEqual(refusals(state, accepting), []);
+    assert.ok(!(lb0 in identitiesToKeep(state, accepting, memory(known))));
+    assert.deepEqual(refusals(state, without(same)), [], "nobody leaves");
+    const renamed = { ...state, balancers: { ...balancers, "lb-x": world.balancers[lb0] ?? assert.fail() } };
     assert.deepEqual(refusals(renamed, without(change)), [], "it has another name now");
   });
 });
@@ -132,9 +132,9 @@ describe("a wrong host at a known address", () => {
       refusals(reinstalled(3), change).join(),
       /^master-3\.example\.com \(192\.168\.55\.21\) is another machine/,
     );
-    const so = withBalancer(world, lb0, ({ identity }) => ({ identity: { ...identity, machineId: other } }));
+    const state = withBalancer(world, lb0, ({ identity }) => ({ identity: { ...identity, machineId: other } }));
     assert.match(
-      refusals(so, same).join(),
+      refusals(state, same).join(),
       /^lb-0\.example\.com is another machine .*`machine-changed:lb-0\.example\.com`/,
     );
   });
@@ -161,14 +161,14 @@ describe("a wrong host at a known address", () => {
     assert.equal(identitiesToKeep(replaced(1), risk, memory(known))[master(1)]?.member, "1122334455667788");
   });
   it("the ids that all of etcd has anew are all told", () => {
-    const so = withEtcd(world, ({ members }) => ({
-      members: members.map((one) => ({ ...one, id: `a${one.id.slice(1)}` })),
+    const state = withEtcd(world, ({ members }) => ({
+      members: members.map((member) => ({ ...member, id: `a${member.id.slice(1)}` })),
     }));
-    assert.equal(checkChangedHosts(so, same, memory(known)).notes.length, Object.entries(mastersOf(4)).length);
+    assert.equal(checkChangedHosts(state, same, memory(known)).notes.length, Object.entries(mastersOf(4)).length);
   });
   it("a member that is gone is none that changed: the one that leaves was removed", () => {
-    const so = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
-    assert.deepEqual(checkChangedHosts(so, change, memory(known)), { refusals: [], passing: [], notes: [] });
+    const state = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
+    assert.deepEqual(checkChangedHosts(state, change, memory(known)), { refusals: [], passing: [], notes: [] });
   });
   it("an acknowledged risk that is met no more is told", () => {
     const risk = withRisks(same, `machine-changed:${master(1)}`);
@@ -181,11 +181,11 @@ describe("a wrong host at a known address", () => {
 
 describe("an acknowledgement of the last `up`", () => {
   const [risk, olds] = [`machine-changed:${master(1)}`, memory(known, [`machine-changed:${master(1)}`])];
-  const told = (so: World, ...risks: readonly string[]) =>
-    inTexts(checkChangedHosts(so, withRisks(same, ...risks), olds)).refusals;
+  const messageFrom = (state: World, ...risks: readonly string[]) =>
+    inTexts(checkChangedHosts(state, withRisks(same, ...risks), olds)).refusals;
 
   it("accepts nothing new: told, with what accepts this one alone", () => {
-    const [refusal = "", ...more] = told(reinstalled(1), risk);
+    const [refusal = "", ...more] = messageFrom(reinstalled(1), risk);
     assert.deepEqual(more, []);
     assert.ok(
       refusal.endsWith(
@@ -197,9 +197,9 @@ describe("an acknowledgement of the last `up`", () => {
   });
   it("with an id accepts that one, however often", () => {
     const accepting = withRisks(same, risk, `${risk}:01234567`);
-    assert.deepEqual(told(reinstalled(1), risk, `${risk}:01234567`), []);
+    assert.deepEqual(messageFrom(reinstalled(1), risk, `${risk}:01234567`), []);
     assert.equal(identitiesToKeep(reinstalled(1), accepting, olds)[master(1)]?.machine, other);
-    assert.equal(told(reinstalled(1), `${risk}:76543210`).length, 1);
+    assert.equal(messageFrom(reinstalled(1), `${risk}:76543210`).length, 1);
   });
   it("of one that leaves accepts nothing at all", () => {
     const asked = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);

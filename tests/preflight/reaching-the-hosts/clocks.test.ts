@@ -29,11 +29,11 @@ describe("aheadOf", () => {
 
 const { world, change } = removalPlanOf(4, [3]);
 const noRemoval = changeWithout(4, []);
-function set(so: World, hosts: Readonly<Record<number, number | ClockDifference>>): World {
-  return Object.entries(hosts).reduce((one, [n, by]) => {
+function set(state: World, hosts: Readonly<Record<number, number | ClockDifference>>): World {
+  return Object.entries(hosts).reduce((world, [n, by]) => {
     const ahead = typeof by === "number" ? { least: by - 0.5, most: by + 0.5 } : by;
-    return withMaster(one, master(Number(n)), ({ identity }) => ({ identity: { ...identity, ahead } }));
-  }, so);
+    return withMaster(world, master(Number(n)), ({ identity }) => ({ identity: { ...identity, ahead } }));
+  }, state);
 }
 const refused = (hosts: Parameters<typeof set>[1]) =>
   inTexts(checkClocks(set(world, hosts), change, undefined)).refusals ?? [];

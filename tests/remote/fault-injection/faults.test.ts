@@ -8,8 +8,8 @@ import {
   faultAt,
   faultKinds,
   faultsFrom,
-  phasesOf,
   faultyCommand,
+  phasesOf,
 } from "../../../providers/remote/fault-injection/faults.ts";
 
 const at = { resource: "EtcdMembership", number: 2, does: "remove-member" };
@@ -60,10 +60,10 @@ test("what cannot happen at that time is refused, with the reason and when it ca
 describe("a command that is spoilt, in the shells that hosts have", () => {
   const shells = ["/bin/sh", "/bin/bash"].filter((shell) => existsSync(shell));
   const run = (shell: string, kind: Parameters<typeof faultyCommand>[0], script: string, deadline = 60) => {
-    const told = faultyCommand(kind, { script, deadline });
+    const timed = faultyCommand(kind, { script, deadline });
     const timeout = kind === "hang" ? 500 : 120_000;
-    const { status, stdout, stderr, signal } = spawnSync(shell, ["-c", told.script], { encoding: "utf8", timeout });
-    return { status, stdout, stderr, signal, deadline: told.deadline };
+    const { status, stdout, stderr, signal } = spawnSync(shell, ["-c", timed.script], { encoding: "utf8", timeout });
+    return { status, stdout, stderr, signal, deadline: timed.deadline };
   };
   for (const shell of shells) {
     it(`${shell}: fail ends with 1 before anything is done`, () => {

@@ -7,8 +7,8 @@ import {
   lstatSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
+  readdirSync,
   realpathSync,
   statSync,
   symlinkSync,
@@ -18,11 +18,11 @@ import {
 import { join } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import { encodeLike, readFile, replaceFile, type Replacement } from "../../../providers/remote/host/files.ts";
+import { type Replacement, encodeLike, readFile, replaceFile } from "../../../providers/remote/host/files.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { sh } from "../../../providers/text/quote.ts";
-import { startSshd, type Sshd } from "../sshd.ts";
+import { type Sshd, startSshd } from "../sshd.ts";
 import { shortDeadline, waitForFile, waitUntil } from "../until.ts";
 
 let sshd: Sshd;
@@ -104,7 +104,8 @@ describe("readFile", () => {
         run: notUsed,
         stream: notUsed,
         hold: notUsed,
-        ask: (script, o) => host.ask(sh`setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c ${script}`, o),
+        ask: (script, options) =>
+          host.ask(sh`setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c ${script}`, options),
       };
       mkdirSync(join(folder, "closed"), { mode: 0o700 });
       await assert.rejects(readFile(asNobody, join(folder, "closed", "f")), /Permission denied/);
@@ -240,8 +241,8 @@ describe("replaceFile", () => {
       address: host.address,
       stream: notUsed,
       hold: notUsed,
-      ask: (script, o) => host.ask(script, o),
-      run: (script, o) => host.run(script, o.stdin === undefined ? o : { ...o, stdin: bytes }),
+      ask: (script, options) => host.ask(script, options),
+      run: (script, options) => host.run(script, options.stdin === undefined ? options : { ...options, stdin: bytes }),
     });
     for (const length of [0, 1, content.length - 1])
       await refused(replaceFile(cut(content.subarray(0, length)), replacement()), /not all of the new content arrived/);

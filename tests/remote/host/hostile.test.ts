@@ -1,7 +1,4 @@
-/**
- * Words that try to be more than words, and hosts that answer what they please, over a real sshd: a sentence each, bounded and harmless to show, and nothing half done.
- * What else of this kind is kept where is listed in SECURITY.md.
- */
+/** Hostile arguments and hostile answers, over a real sshd: each gives one safe sentence, and nothing half done. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -25,8 +22,8 @@ before(async () => {
   sshd = await startSshd();
 });
 afterEach(async () => {
-  await Promise.all(opened.splice(0).map((one) => one.close()));
-  await Promise.all(others.splice(0).map((one) => one.stop()));
+  await Promise.all(opened.splice(0).map((connections) => connections.close()));
+  await Promise.all(others.splice(0).map((sshd) => sshd.stop()));
 });
 after(() => sshd.stop());
 
@@ -85,7 +82,7 @@ describe("10,000 words", () => {
   ];
   const word = fc.oneof(
     fc.array(fc.constantFrom(...nasty), { maxLength: 6 }).map((parts) => parts.join("")),
-    fc.string({ unit: "binary", maxLength: 12 }).filter((one) => !/\0|\p{Surrogate}/u.test(one)),
+    fc.string({ unit: "binary", maxLength: 12 }).filter((word) => !/\0|\p{Surrogate}/u.test(word)),
     fc
       .integer({ min: 1, max: 0x10ffff })
       .filter((code) => code < 0xd800 || code > 0xdfff)
@@ -168,7 +165,7 @@ describe("a host that answers what it pleases", () => {
 });
 
 describe("an rc file that prints", () => {
-  const told =
+  const expected =
     /the log-in shell there prints something before any command has run: .*; nothing was done; make its rc file .* silent/;
 
   it("is told, with its words, before any command is sent; the lock is not taken for held", async () => {
@@ -177,14 +174,14 @@ describe("an rc file that prints", () => {
     writeFileSync(join(home, ".bashrc"), "echo 'Welcome to \x1b[31mthe machine'\n");
     const loud = await startOther([`SetEnv HOME=${home}`], true);
     const failed = (error: Error) =>
-      told.test(error.message) && error.message.includes("Welcome to \\x1b[31mthe machine");
+      expected.test(error.message) && error.message.includes("Welcome to \\x1b[31mthe machine");
     await assert.rejects(openHost(loud).run("echo in", quick), failed);
     await assert.rejects(lockAll([openHost(loud)], "a"), failed);
     writeFileSync(join(home, ".bashrc"), "echo quiet >&2\n");
     assert.equal((await openHost(loud).run("echo in", quick)).stdout, "in\n", "what goes to stderr is nobody's answer");
   });
   it("and a forced command that prints without end", async () => {
-    await assert.rejects(openHost(await forced("exec yes")).run("echo in", quick), told);
+    await assert.rejects(openHost(await forced("exec yes")).run("echo in", quick), expected);
   });
   it("and an account that may not log in", async () => {
     const script = "echo 'This account is currently not available.'; exit 1";

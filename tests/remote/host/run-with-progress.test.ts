@@ -7,7 +7,7 @@ import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { runWithProgress } from "../../../providers/remote/host/run-with-progress.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { sh } from "../../../providers/text/quote.ts";
-import { startSshd, type Sshd } from "../sshd.ts";
+import { type Sshd, startSshd } from "../sshd.ts";
 import { shortDeadline } from "../until.ts";
 
 let sshd: Sshd;
@@ -28,7 +28,7 @@ const drainWith = (script: string, heard: (line: string) => void = () => undefin
 async function failure(promise: Promise<unknown>): Promise<RemoteError> {
   const error: unknown = await promise.then(
     () => assert.fail("did not fail"),
-    (one: unknown) => one,
+    (value: unknown) => value,
   );
   assert.ok(error instanceof RemoteError, String(error));
   return error;

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { lockAll, type LockTimes } from "../../../providers/remote/lock/lock.ts";
+import { type LockTimes, lockAll } from "../../../providers/remote/lock/lock.ts";
 import { lookAtHostLock } from "../../../providers/remote/lock/look.ts";
 import { lockPath } from "../../../providers/remote/lock/script.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
@@ -24,14 +24,14 @@ before(async () => {
 });
 afterEach(async () => {
   await Promise.all(runs.splice(0).map((run) => run.end("SIGKILL")));
-  await Promise.all(opened.splice(0).map((one) => one.close()));
+  await Promise.all(opened.splice(0).map((connections) => connections.close()));
   for (const link of links.splice(0)) link.close();
 });
 after(() => Promise.all(masterSshds.map((sshd) => sshd.stop())));
 
 /** A host frees nothing while these tests run, however long a run here gets no processor. */
 const calm: LockTimes = { freed: 120, beat: 1, ending: 0.4, orphan: 240 };
-/** A host frees the lock as soon as can be told apart from a machine that is busy now. */
+/** The shortest times that a busy machine does not exceed by chance. */
 async function hasty(): Promise<LockTimes> {
   const asked = performance.now();
   await lookAtHostLock(masterHost(target(0)));
@@ -73,7 +73,7 @@ describe("several runs at once", () => {
   it("exactly one of six works, whatever its order and its names; the others are told who it is", async () => {
     const all = [0, 1, 2].map((n) => target(n));
     const started = Array.from({ length: 6 }, (_, n) => {
-      const renamed = all.map((one) => ({ ...one, name: `${n}-${one.name}` }));
+      const renamed = all.map((entry) => ({ ...entry, name: `${n}-${entry.name}` }));
       const turned = [...renamed.slice(n % 3), ...renamed.slice(0, n % 3)];
       return begin({ run: `run-${n}`, masters: n % 2 === 0 ? turned : turned.toReversed() });
     });
@@ -81,18 +81,18 @@ describe("several runs at once", () => {
     const winners = answers.flatMap(({ did }, n) => (did === "locked" ? [n] : []));
     assert.equal(winners.length, 1, JSON.stringify(answers));
     const [winner = 0] = winners;
-    const said = new RegExp(
+    const expected = new RegExp(
       `^another run works on this cluster: the lock ${lockPath} on \\d-master-0.* is held by run run-${winner} of \\S+@\\S+, process ${started[winner]?.child.pid ?? 0}, since 20.*Z; wait`,
     );
-    for (const [n, { why }] of answers.entries()) if (n !== winner) assert.match(why ?? "", said);
+    for (const [n, { why }] of answers.entries()) if (n !== winner) assert.match(why ?? "", expected);
     assert.equal((await started[winner]?.told("prove"))?.did, "prove");
     await started[winner]?.end();
     await freeAt(2);
   });
 
   it("who cannot have all of them keeps none", async () => {
-    const one = begin({ masters: [target(1)] });
-    assert.equal((await one.answer()).did, "locked");
+    const run = begin({ masters: [target(1)] });
+    assert.equal((await run.answer()).did, "locked");
     const other = begin({ masters: [target(0), target(1), target(2)] });
     assert.match((await other.answer()).why ?? "", /on master-1\.example\.com is held by/);
     await freeAt(0);

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import {
-  peerAddress,
-  type JudgingMachine,
-  judgeOwner,
   type HolderConnection,
+  type JudgingMachine,
   type LockOwner,
-  ownerLine,
-  readLockLine,
+  judgeOwner,
   ownerInWords,
+  ownerLine,
+  peerAddress,
+  readLockLine,
 } from "../../../providers/remote/lock/owner.ts";
 import { judgeLock, readLockFacts, showLock } from "../../../providers/remote/lock/verdict.ts";
 
@@ -50,7 +50,7 @@ describe("the line in the lock file", () => {
       {
         run: word,
         user: word,
-        host: word.filter((one) => !one.includes("@")),
+        host: word.filter((word) => !word.includes("@")),
         pid: fc.nat(),
         since: fc.constant(owner.since),
         origin: fc.option(origins, { nil: undefined }),
@@ -61,13 +61,13 @@ describe("the line in the lock file", () => {
       fc.property(
         owners,
         fc.option(fc.record({ pid: fc.nat(), start: number }, noNullPrototype), { nil: undefined }),
-        (one, holder) => {
-          const line = `${ownerLine(one)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
+        (first, holder) => {
+          const line = `${ownerLine(first)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
           const read = readLockLine(line);
           // the last @ parts user and host
           assert.ok(read !== undefined);
-          assert.equal(ownerInWords(read.owner), ownerInWords(one));
-          assert.deepEqual([read.owner.origin, read.holder], [one.origin, holder]);
+          assert.equal(ownerInWords(read.owner), ownerInWords(first));
+          assert.deepEqual([read.owner.origin, read.holder], [first.origin, holder]);
         },
       ),
     );

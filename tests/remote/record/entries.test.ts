@@ -5,12 +5,12 @@ import fc from "fast-check";
 import {
   type RecordEntry,
   journalLineOf,
-  recordLineOf,
   longestInJournal,
   maskedCommand,
   maskedReason,
+  recordLineOf,
 } from "../../../providers/remote/record/entries.ts";
-import { runEndInWords, readRecord } from "../../../providers/remote/record/read.ts";
+import { readRecord, runEndInWords } from "../../../providers/remote/record/read.ts";
 import { runStory, runTable } from "../../../providers/remote/record/show.ts";
 
 const at = "2026-11-30T09:51:29.123Z";
@@ -132,8 +132,8 @@ describe("read back", () => {
     assert.deepEqual([runs.length, unread], [1, 3]);
   });
   it("what began in a gap is known by its end; a number or a text that is none is no line of ours", () => {
-    const one = only(stepEnds(1), commandEnds(2, "draining"));
-    assert.match([...runStory(one, false, true)].join("\n"), /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/);
+    const run = only(stepEnds(1), commandEnds(2, "draining"));
+    assert.match([...runStory(run, false, true)].join("\n"), /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/);
     for (const wrong of [{ seconds: "1" }, { title: {} }])
       assert.equal(readRecord([recordLineOf({ ...stepEnds(1), ...wrong } as never)]).unread, 1);
   });
@@ -147,7 +147,7 @@ describe("read back", () => {
     const other = (entry: RecordEntry): RecordEntry => ({ ...entry, run: "other" });
     const { runs } = read(begin, other(begin), stepBegins(1), other(stepBegins(1)), other(stepEnds(1)));
     assert.deepEqual(
-      runs.map((one) => [one.run, runEndInWords(one, false)]),
+      runs.map((run) => [run.run, runEndInWords(run, false)]),
       [
         [run, "killed in FlannelNetwork 1/4 on node-1"],
         ["other", "killed between two steps"],
@@ -163,7 +163,7 @@ describe("read back", () => {
     );
   });
   it("a run is told step by step, with its commands; nothing of it moves the cursor", () => {
-    const one = only(
+    const run = only(
       begin,
       stepBegins(1),
       command(2, "editing\x1b[2J\u202e", "a\nb"),
@@ -171,7 +171,7 @@ describe("read back", () => {
       stepEnds(1),
       runEnds,
     );
-    const lines = [...runStory(one, false, true)];
+    const lines = [...runStory(run, false, true)];
     const text = lines.join("\n");
     for (const wanted of [
       /^09:51:29 {2}left behind {2}1\.3 s {2}FlannelNetwork 1\/4 {2}node-1: edit flannel's file$/m,
@@ -181,6 +181,6 @@ describe("read back", () => {
     ])
       assert.match(text, wanted);
     assert.ok(lines.every((line) => !/[\0-\x1f\x7f-\x9f\u202e]/.test(line)));
-    assert.doesNotMatch([...runStory(one, false, false)].join("\n"), /\$ a/);
+    assert.doesNotMatch([...runStory(run, false, false)].join("\n"), /\$ a/);
   });
 });

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { deafPort } from "../../../lab/ports.ts";
 import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { runEndInWords, readRecord } from "../../../providers/remote/record/read.ts";
-import { RecordingRun, type Recorder, parseEntries, entrySummary, startRecorder } from "./recorder.ts";
+import { readRecord, runEndInWords } from "../../../providers/remote/record/read.ts";
+import { type Recorder, RecordingRun, entrySummary, parseEntries, startRecorder } from "./recorder.ts";
 
 let recorder: Recorder;
 let folder: string;
-let one: RecordingRun;
+let candidate: RecordingRun;
 const opened: RecordingRun[] = [];
 const newRun = (archive: string, run?: string) => {
   const made = new RecordingRun(archive, recorder.sshd.settings(), run);
@@ -26,7 +26,7 @@ after(() => recorder.stop());
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "record-"));
   recorder.journal();
-  one = newRun(join(folder, "archive"));
+  candidate = newRun(join(folder, "archive"));
 });
 afterEach(async () => {
   for (const each of opened.splice(0)) {
@@ -41,16 +41,16 @@ const journalSummary = () => parseEntries(recorder.journal()).map(entrySummary);
 
 describe("the transcript", () => {
   it("has every step and command that changes something, before and after; questions are not in it; 0600 in 0700", async () => {
-    await one.begin();
-    await one.step("node-1", "edit", async () => {
-      await one.host("node-1").ask("echo seen", { what: "asking for x", ...quick });
-      await one.host("node-1").ask("echo seen", { what: "replacing x", ...quick });
-      await one.host("lb-0").run("exit 1", { what: "draining y", ...quick, ok: "any" });
+    await candidate.begin();
+    await candidate.step("node-1", "edit", async () => {
+      await candidate.host("node-1").ask("echo seen", { what: "asking for x", ...quick });
+      await candidate.host("node-1").ask("echo seen", { what: "replacing x", ...quick });
+      await candidate.host("lb-0").run("exit 1", { what: "draining y", ...quick, ok: "any" });
       await thisMachine.run("true", { what: "committing", ...quick });
     });
-    one.record.ended("FlannelNetwork");
-    one.record.end();
-    assert.deepEqual(one.lines(), [
+    candidate.record.ended("FlannelNetwork");
+    candidate.record.end();
+    assert.deepEqual(candidate.lines(), [
       "run begin",
       "step begin edit",
       "command begin lb-0 draining y",
@@ -61,17 +61,17 @@ describe("the transcript", () => {
       "resource end done",
       "run end done",
     ]);
-    assert.deepEqual([statSync(one.path).mode & 0o777, statSync(one.archive).mode & 0o777], [0o600, 0o700]);
-    const [first] = one.entries();
+    assert.deepEqual([statSync(candidate.path).mode & 0o777, statSync(candidate.archive).mode & 0o777], [0o600, 0o700]);
+    const [first] = candidate.entries();
     assert.ok(first?.kind === "run" && first.state === "begin" && first.pid === process.pid);
     assert.match(first.program, /^[0-9a-f]{40}(\+changes)?$|^version /);
     assert.deepEqual([first.leaves, first.stays], [["master-3"], ["master-0", "master-1"]]);
   });
 
   it("a line is there before its command is sent", async () => {
-    await one.begin();
-    const seen = await one.step("node-1", "edit", () =>
-      one.host("node-1").run(`cat ${one.path}`, { what: "draining y", ...quick }),
+    await candidate.begin();
+    const seen = await candidate.step("node-1", "edit", () =>
+      candidate.host("node-1").run(`cat ${candidate.path}`, { what: "draining y", ...quick }),
     );
     assert.deepEqual(parseEntries(seen.stdout.trimEnd().split("\n")).map(entrySummary), [
       "run begin",
@@ -81,11 +81,11 @@ describe("the transcript", () => {
   });
 
   it("says how a command came out", async () => {
-    await one.begin();
-    const host = one.host("node-1");
+    await candidate.begin();
+    const host = candidate.host("node-1");
     const { port, free } = await deafPort();
-    const silent = new RecordingRun(one.archive, { ...recorder.sshd.settings(), port });
-    await one.step("node-1", "edit", async () => {
+    const silent = new RecordingRun(candidate.archive, { ...recorder.sshd.settings(), port });
+    await candidate.step("node-1", "edit", async () => {
       await host.run("exit 3", { what: "a", ...quick, ok: [3] });
       await assert.rejects(host.run("exit 4", { what: "b", ...quick }));
       await assert.rejects(host.run("sleep 9", { what: "c", deadline: 0.5 }));
@@ -97,7 +97,7 @@ describe("the transcript", () => {
     await silent.connections.close();
     free();
     assert.deepEqual(
-      one.lines().filter((line) => line.startsWith("command end")),
+      candidate.lines().filter((line) => line.startsWith("command end")),
       [
         "command end node-1 a done 3",
         "command end node-1 b failed 4",
@@ -109,52 +109,53 @@ describe("the transcript", () => {
   });
 
   it("a step that fails says so in one line; one whose host goes apart is left behind; the run has failed", async () => {
-    await one.begin();
+    await candidate.begin();
     const failing = () =>
-      one.host("node-1").run("printf 'LAB%s\\n' CANARY >&2; exit 1", { what: "restarting x", ...quick });
-    await assert.rejects(one.step("node-1", "first", failing));
-    await assert.rejects(one.step("node-1", "second", failing, true));
-    one.record.leftBehind("FlannelNetwork", "node-1", "first\nsecond");
-    one.record.readBack("FlannelNetwork", { host: "node-2", title: "restart it" });
-    one.record.ended("FlannelNetwork", new Error("no\nmore"));
-    one.record.end();
-    const ends = one.entries().filter((entry) => "reason" in entry || entry.kind === "run");
+      candidate.host("node-1").run("printf 'LAB%s\\n' CANARY >&2; exit 1", { what: "restarting x", ...quick });
+    await assert.rejects(candidate.step("node-1", "first", failing));
+    await assert.rejects(candidate.step("node-1", "second", failing, true));
+    candidate.record.leftBehind("FlannelNetwork", "node-1", "first\nsecond");
+    candidate.record.readBack("FlannelNetwork", { host: "node-2", title: "restart it" });
+    candidate.record.ended("FlannelNetwork", new Error("no\nmore"));
+    candidate.record.end();
+    const ends = candidate.entries().filter((entry) => "reason" in entry || entry.kind === "run");
     assert.deepEqual(
       ends.slice(1).map((entry) => ("result" in entry ? entry.result : entry.state)),
       ["failed", "left behind", "left behind", "read back", "failed", "failed"],
     );
-    assert.match(one.text(), /"reason":"restarting x on node-1 failed: exit 1 after [\d.]+ s"/);
-    assert.match(one.text(), /"reason":"no"/);
-    assert.doesNotMatch(one.text(), /LABCANARY/);
+    assert.match(candidate.text(), /"reason":"restarting x on node-1 failed: exit 1 after [\d.]+ s"/);
+    assert.match(candidate.text(), /"reason":"no"/);
+    assert.doesNotMatch(candidate.text(), /LABCANARY/);
   });
 
   it("keeps no secret: not those that are named, not keys, not what looks like one, not what is sent to a command's input", async () => {
-    await one.begin();
+    await candidate.begin();
     const script = `: LABCANARY1
 : password=LABCANARY2
 : '-----BEGIN RSA PRIVATE KEY-----
 LABCANARY3
 -----END RSA PRIVATE KEY-----'
 cat >/dev/null`;
-    const o = { what: "writing", ...quick, stdin: "LABCANARY4", secrets: ["LABCANARY1"] };
-    await one.step("node-1", "edit", () => one.host("node-1").run(script, o));
-    await one.connections.tellJournals();
-    for (const text of [one.text(), recorder.journal().join("\n")]) {
+    const options = { what: "writing", ...quick, stdin: "LABCANARY4", secrets: ["LABCANARY1"] };
+    await candidate.step("node-1", "edit", () => candidate.host("node-1").run(script, options));
+    await candidate.connections.tellJournals();
+    for (const text of [candidate.text(), recorder.journal().join("\n")]) {
       assert.match(text, /cat >\/dev\/null/);
       assert.doesNotMatch(text, /LABCANARY/);
     }
   });
 
   it("steps beside each other each have their own commands", async () => {
-    await one.begin();
+    await candidate.begin();
     await Promise.all(
       Array.from({ length: 5 }, (_, n) =>
-        one.step(`node-${n}`, `step ${n}`, async () => {
-          for (const what of [`first ${n}`, `second ${n}`]) await one.host(`node-${n}`).run("true", { what, ...quick });
+        candidate.step(`node-${n}`, `step ${n}`, async () => {
+          for (const what of [`first ${n}`, `second ${n}`])
+            await candidate.host(`node-${n}`).run("true", { what, ...quick });
         }),
       ),
     );
-    const run = readRecord(one.text().split("\n")).runs[0] ?? assert.fail();
+    const run = readRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
     for (const [number, { begin }] of run.steps) {
       const n = begin.title.replace("step ", "");
       const commands = [...run.commands.values()].filter((command) => command.begin.step === number);
@@ -170,104 +171,104 @@ cat >/dev/null`;
   });
 
   it("is appended to, run after run, after half a line too; what was open to others is closed to them", async () => {
-    await one.begin();
-    one.record.end();
-    writeFileSync(one.path, '{"at":', { flag: "a" });
-    chmodSync(one.path, 0o644);
-    const two = newRun(one.archive, "two");
+    await candidate.begin();
+    candidate.record.end();
+    writeFileSync(candidate.path, '{"at":', { flag: "a" });
+    chmodSync(candidate.path, 0o644);
+    const two = newRun(candidate.archive, "two");
     await two.begin();
     two.record.end();
     const { runs, unread } = readRecord(two.text().split("\n"));
     assert.deepEqual([runs.map((run) => run.run), unread], [["095129-a1b2c3", "two"], 1]);
-    assert.equal(statSync(one.path).mode & 0o777, 0o600);
+    assert.equal(statSync(candidate.path).mode & 0o777, 0o600);
   });
 });
 
 describe("a transcript that cannot be written", () => {
   it("refuses the run before anything is touched", () => {
-    mkdirSync(one.path, { recursive: true });
-    assert.throws(() => one.record.prepare(), { name: "Refusal", message: /EISDIR.*nothing was touched/ });
-    rmSync(one.path, { recursive: true });
-    symlinkSync("/dev/null", one.path);
-    assert.throws(() => one.record.prepare(), { name: "Refusal", message: /ELOOP/ });
+    mkdirSync(candidate.path, { recursive: true });
+    assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /EISDIR.*nothing was touched/ });
+    rmSync(candidate.path, { recursive: true });
+    symlinkSync("/dev/null", candidate.path);
+    assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /ELOOP/ });
   });
   it("at the run's first line: refused too, and tried again by the next", async () => {
-    one.record.prepare();
-    rmSync(one.path);
-    mkdirSync(one.path);
+    candidate.record.prepare();
+    rmSync(candidate.path);
+    mkdirSync(candidate.path);
     const subject = { leaves: [], stays: [] };
-    await assert.rejects(one.record.begin(subject), { name: "Refusal", message: /nothing was touched/ });
-    rmSync(one.path, { recursive: true });
-    await one.record.begin(subject);
-    assert.deepEqual(one.lines(), ["run begin"]);
+    await assert.rejects(candidate.record.begin(subject), { name: "Refusal", message: /nothing was touched/ });
+    rmSync(candidate.path, { recursive: true });
+    await candidate.record.begin(subject);
+    assert.deepEqual(candidate.lines(), ["run begin"]);
   });
   it("in the middle: the step in hand is done, it is told once and loudly, and no other is begun until it can be written", async () => {
-    await one.begin();
-    const before = one.text();
-    const did = await one.step("node-1", "first", async () => {
-      rmSync(one.path);
-      mkdirSync(one.path);
-      await one.host("node-1").run("true", { what: "changing", ...quick });
-      return (await one.host("node-1").run("echo done", { what: "changing again", ...quick })).stdout;
+    await candidate.begin();
+    const before = candidate.text();
+    const did = await candidate.step("node-1", "first", async () => {
+      rmSync(candidate.path);
+      mkdirSync(candidate.path);
+      await candidate.host("node-1").run("true", { what: "changing", ...quick });
+      return (await candidate.host("node-1").run("echo done", { what: "changing again", ...quick })).stdout;
     });
     assert.equal(did, "done\n");
-    assert.equal(one.told.length, 1);
-    assert.match(one.told[0] ?? "", /^\[record\] THE RECORD OF THIS RUN HAS A GAP: .*EISDIR/);
-    assert.throws(() => one.record.require(), /no further step is begun/);
+    assert.equal(candidate.told.length, 1);
+    assert.match(candidate.told[0] ?? "", /^\[record\] THE RECORD OF THIS RUN HAS A GAP: .*EISDIR/);
+    assert.throws(() => candidate.record.require(), /no further step is begun/);
     const never = () => assert.fail("it was begun");
-    await assert.rejects(one.step("node-1", "second", never), /no further step is begun.*pulumi up/);
-    rmSync(one.path, { recursive: true });
-    writeFileSync(one.path, before);
-    await one.step("node-1", "third", () => Promise.resolve());
-    const [run] = readRecord(one.text().split("\n")).runs;
+    await assert.rejects(candidate.step("node-1", "second", never), /no further step is begun.*pulumi up/);
+    rmSync(candidate.path, { recursive: true });
+    writeFileSync(candidate.path, before);
+    await candidate.step("node-1", "third", () => Promise.resolve());
+    const [run] = readRecord(candidate.text().split("\n")).runs;
     assert.equal(run?.missed, 6);
-    assert.match(one.text(), /"third"/);
+    assert.match(candidate.text(), /"third"/);
   });
 });
 
 describe("a host's journal", () => {
   it("hears whose run it is, of the step before its first change there, and of what came of it; costs no command of its own", async () => {
-    await one.begin();
-    const { stdout } = await one.step("master-0", "restart", async () => {
-      await one.host("lb-0").run("true", { what: "draining y", ...quick });
-      await one.host("lb-0").ask("exit 2", { what: "asking", ...quick, ok: "any" });
-      return one.host("master-0").run(`cat ${recorder.told}`, { what: "restarting", ...quick });
+    await candidate.begin();
+    const { stdout } = await candidate.step("master-0", "restart", async () => {
+      await candidate.host("lb-0").run("true", { what: "draining y", ...quick });
+      await candidate.host("lb-0").ask("exit 2", { what: "asking", ...quick, ok: "any" });
+      return candidate.host("master-0").run(`cat ${recorder.told}`, { what: "restarting", ...quick });
     });
     assert.deepEqual(parseEntries(stdout.trimEnd().split("\n")).map(entrySummary), [
       ...["run begin", "step begin restart", "command end lb-0 draining y done 0"],
       ...["run begin", "step begin restart"],
     ]);
-    const commands = one.connections.stats.commands;
-    await one.host("lb-0").ask("true", { what: "asking", ...quick });
-    await one.connections.tellJournals();
+    const commands = candidate.connections.stats.commands;
+    await candidate.host("lb-0").ask("true", { what: "asking", ...quick });
+    await candidate.connections.tellJournals();
     // lb-0 had a question to carry it, master-0 had not
-    assert.equal(one.connections.stats.commands, commands + 2);
+    assert.equal(candidate.connections.stats.commands, commands + 2);
     assert.deepEqual(journalSummary().slice(5), [
       "step end restart done",
       "command end master-0 restarting done 0",
       "step end restart done",
     ]);
-    await one.connections.tellJournals();
-    assert.equal(one.connections.stats.commands, commands + 2);
+    await candidate.connections.tellJournals();
+    assert.equal(candidate.connections.stats.commands, commands + 2);
   });
 
   it("a host that only answers questions hears nothing", async () => {
-    await one.begin();
-    await one.step("node-1", "edit", () => one.host("node-1").ask("true", { what: "asking", ...quick }));
-    await one.connections.tellJournals();
+    await candidate.begin();
+    await candidate.step("node-1", "edit", () => candidate.host("node-1").ask("true", { what: "asking", ...quick }));
+    await candidate.connections.tellJournals();
     assert.deepEqual(journalSummary(), []);
   });
 
   it("does not touch the command: its input, output, exit code, variables and shell options", async () => {
-    await one.begin();
+    await candidate.begin();
     const script = 'cat; echo "${j-unset} ${t-unset} $-"; echo said >&2; exit 3';
-    const o = { what: "changing", ...quick, ok: [3], stdin: "input\n" };
-    const plain = await one.host("node-1").run(script, o);
-    const carrying = await one.step("node-1", "edit", () => one.host("node-1").run(script, o));
+    const options = { what: "changing", ...quick, ok: [3], stdin: "input\n" };
+    const plain = await candidate.host("node-1").run(script, options);
+    const carrying = await candidate.step("node-1", "edit", () => candidate.host("node-1").run(script, options));
     assert.equal(journalSummary().length, 2);
     assert.deepEqual([carrying.code, carrying.stdout, carrying.stderr], [plain.code, plain.stdout, plain.stderr]);
-    const streamed = await one.step("node-1", "edit", async () => {
-      const { stdout, done } = await one
+    const streamed = await candidate.step("node-1", "edit", async () => {
+      const { stdout, done } = await candidate
         .host("node-1")
         .stream("echo out; echo err >&2", { what: "x", deadline: 60, idle: 60 });
       const parts: unknown[] = [];
@@ -287,17 +288,17 @@ describe("a host's journal", () => {
       context.mock.method(console, "log", (line: string) => printed.push(line));
       recorder.logger(logger);
       try {
-        await one.begin();
-        const result = await one.step("node-1", "edit", async () => {
-          await one.host("node-1").run("true", { what: "first", ...quick });
-          return one.host("node-1").run("echo out; echo err >&2", { what: "second", ...quick });
+        await candidate.begin();
+        const result = await candidate.step("node-1", "edit", async () => {
+          await candidate.host("node-1").run("true", { what: "first", ...quick });
+          return candidate.host("node-1").run("echo out; echo err >&2", { what: "second", ...quick });
         });
-        await one.connections.tellJournals();
+        await candidate.connections.tellJournals();
         assert.deepEqual([result.stdout, result.stderr], ["out\n", "err\n"]);
         assert.equal(printed.length, 1, printed.join("\n"));
         assert.match(printed[0] ?? "", /^\[record\] the journal of node-1 cannot be written \(/);
         assert.match(printed[0] ?? "", seen);
-        assert.equal(one.lines().at(-1), "step end edit done");
+        assert.equal(candidate.lines().at(-1), "step end edit done");
       } finally {
         recorder.logger();
       }
@@ -311,7 +312,7 @@ describe("a run that is killed", () => {
       [
         "--disable-warning=ExperimentalWarning",
         join(import.meta.dirname, "recorded-run.ts"),
-        one.archive,
+        candidate.archive,
         JSON.stringify(recorder.sshd.settings()),
       ],
       { stdio: ["ignore", "pipe", "inherit"] },
@@ -327,10 +328,10 @@ describe("a run that is killed", () => {
   };
   it("is in the record here and on the host, up to what it had begun", async () => {
     const { child, ended } = await begun();
-    const during = readRecord(one.text().split("\n")).runs[0] ?? assert.fail();
+    const during = readRecord(candidate.text().split("\n")).runs[0] ?? assert.fail();
     child.kill("SIGKILL");
     assert.equal(await ended, "SIGKILL");
-    assert.deepEqual(one.lines(), [
+    assert.deepEqual(candidate.lines(), [
       ...["run begin", "step begin first", "command begin node-1 changing", "command end node-1 changing done 0"],
       ...["step end first done", "step begin second", "command begin node-1 restarting"],
     ]);
@@ -347,7 +348,7 @@ describe("a run that is killed", () => {
     const { child, ended } = await begun();
     child.kill("SIGINT");
     assert.equal(await ended, "SIGINT");
-    assert.equal(one.lines().at(-1), "run end interrupted");
-    assert.ok(readFileSync(one.path, "utf8").endsWith("\n"));
+    assert.equal(candidate.lines().at(-1), "run end interrupted");
+    assert.ok(readFileSync(candidate.path, "utf8").endsWith("\n"));
   });
 });

@@ -22,21 +22,21 @@ export interface Recorder {
 
 export async function startRecorder(): Promise<Recorder> {
   const bin = mkdtempSync(join(tmpdir(), "logger-"));
-  const told = join(bin, "journal");
-  const logger: Recorder["logger"] = (script = `[ "$*" = "-t openshift-masters" ] || exit 9; cat >>${told}`) =>
+  const message = join(bin, "journal");
+  const logger: Recorder["logger"] = (script = `[ "$*" = "-t openshift-masters" ] || exit 9; cat >>${message}`) =>
     writeFileSync(join(bin, "logger"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   logger();
   const sshd = await startSshd([`SetEnv PATH=${bin}:/usr/sbin:/usr/bin:/sbin:/bin`]);
   const journal = () => {
-    const lines = existsSync(told) ? readFileSync(told, "utf8").split("\n").slice(0, -1) : [];
-    writeFileSync(told, "");
+    const lines = existsSync(message) ? readFileSync(message, "utf8").split("\n").slice(0, -1) : [];
+    writeFileSync(message, "");
     return lines;
   };
   const stop = async () => {
     await sshd.stop();
     rmSync(bin, { recursive: true, force: true });
   };
-  return { sshd, told, logger, journal, stop };
+  return { sshd, told: message, logger, journal, stop };
 }
 
 export const parseEntries = (lines: readonly string[]): RecordEntry[] =>

@@ -1,7 +1,7 @@
 /** What a host's profile sets for its administrators does not reach our commands. */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { createServer, type Server } from "node:http";
+import { type Server, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, test } from "node:test";
 import { sshCommandLine } from "../../../providers/remote/ssh/command-line.ts";
@@ -54,7 +54,7 @@ after(() => api.close());
 
 test("curl asks the host itself, whatever proxy its profile names", async () => {
   const { port } = api.address() as AddressInfo;
-  const said = await new Promise<string>((resolve, reject) =>
+  const output = await new Promise<string>((resolve, reject) =>
     execFile(
       "bash",
       ["-c", asSent(`curl -s --max-time 10 http://127.0.0.1:${port}/`)],
@@ -62,5 +62,5 @@ test("curl asks the host itself, whatever proxy its profile names", async () => 
       (error, stdout) => (error === null ? resolve(stdout) : reject(new Error(error.message))),
     ),
   );
-  assert.equal(said, "ok");
+  assert.equal(output, "ok");
 });

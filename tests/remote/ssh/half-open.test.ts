@@ -34,7 +34,7 @@ before(async () => {
   connections = new Connections(sshd.settings({ port, knownHosts }));
 });
 after(async () => {
-  for (const one of sockets) one.destroy();
+  for (const socket of sockets) socket.destroy();
   proxy.close();
   await connections.close();
   await sshd.stop();

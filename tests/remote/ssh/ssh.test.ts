@@ -12,9 +12,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, test, type TestContext } from "node:test";
+import { type TestContext, after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
+import { deafPort } from "../../../lab/ports.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
@@ -22,8 +23,7 @@ import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import type { LogInSettings } from "../../../providers/settings.ts";
 import { sh } from "../../../providers/text/quote.ts";
 import { atScriptEnd } from "../../../providers/text/signals.ts";
-import { deafPort } from "../../../lab/ports.ts";
-import { keygen, startSshd, testUser, type Sshd } from "../sshd.ts";
+import { type Sshd, keygen, startSshd, testUser } from "../sshd.ts";
 import { shortDeadline, waitUntil } from "../until.ts";
 
 let sshd: Sshd;
@@ -101,9 +101,9 @@ describe("host keys", () => {
 
   test("a key that another host has: the address is at fault, not the file", async () => {
     keygen(join(sshd.folder, "own"), "ed25519");
-    const own = readFileSync(join(sshd.folder, "own.pub"), "utf8").trim();
+    const original = readFileSync(join(sshd.folder, "own.pub"), "utf8").trim();
     const others = `[master-2.example.com]:${sshd.port} ${sshd.hostKey("ed25519")}`;
-    const known = await failure(withKnown(others, `[lb-0.example.com]:${sshd.port} ${own}`));
+    const known = await failure(withKnown(others, `[lb-0.example.com]:${sshd.port} ${original}`));
     assert.match(
       known.message,
       /its host key is that of another host in .*, line 1 \(\[master-2\.example\.com\]:\d+\).*; the address that is declared for lb-0\.example\.com is probably that host's: correct the address/,
@@ -256,8 +256,8 @@ describe("our key", () => {
   /** While an agent with these keys is this process's own. */
   async function withAgent(keys: readonly string[], work: () => Promise<void>): Promise<void> {
     const socket = join(mkdtempSync(key("agent-")), "socket");
-    const said = execFileSync("ssh-agent", ["-s", "-a", socket], { encoding: "utf8" });
-    const pid = Number(/SSH_AGENT_PID=(\d+)/.exec(said)?.[1]);
+    const output = execFileSync("ssh-agent", ["-s", "-a", socket], { encoding: "utf8" });
+    const pid = Number(/SSH_AGENT_PID=(\d+)/.exec(output)?.[1]);
     const before = process.env["SSH_AUTH_SOCK"];
     try {
       process.env["SSH_AUTH_SOCK"] = socket;
@@ -498,10 +498,10 @@ describe("streams", () => {
     for await (const chunk of stream) chunks.push(chunk);
     return Buffer.concat(chunks);
   };
-  const o = { what: "copying", deadline: 60, idle: 60 };
+  const options = { what: "copying", deadline: 60, idle: 60 };
 
   test("20 MB come whole, with exit code and stderr", async () => {
-    const { stdout, done } = await connect().host.stream("head -c 20000000 /dev/zero; echo hm >&2; exit 4", o);
+    const { stdout, done } = await connect().host.stream("head -c 20000000 /dev/zero; echo hm >&2; exit 4", options);
     assert.equal((await read(stdout)).length, 20_000_000);
     assert.deepEqual(await done, { code: 4, stderr: "hm\n" });
   });
@@ -519,7 +519,7 @@ describe("streams", () => {
       await assert.rejects(read(stdout), seen);
       await assert.rejects(done, seen);
     }
-    const { stdout, done } = await host.stream("echo a; sleep 60", o);
+    const { stdout, done } = await host.stream("echo a; sleep 60", options);
     const reading = assert.rejects(read(stdout), /connection was lost/);
     assert.equal(connections.stats.commands, begun + 3);
     sshd.cutConnections();
@@ -530,7 +530,7 @@ describe("streams", () => {
   test("the host's own `timeout` may end it a little before we do: the deadline is told all the same", async (context) => {
     const { host } = connect();
     const goOn = join(sshd.folder, "ended there");
-    const { stdout, done } = await host.stream(sh`until [ -e ${goOn} ]; do sleep 0.05; done; exit 124`, o);
+    const { stdout, done } = await host.stream(sh`until [ -e ${goOn} ]; do sleep 0.05; done; exit 124`, options);
     const ended = [assert.rejects(read(stdout), /not finished/), assert.rejects(done, /not finished within 60 s/)];
     const now = performance.now.bind(performance);
     context.mock.method(performance, "now", () => now() + 60_000);
@@ -541,10 +541,10 @@ describe("streams", () => {
   test("a slow reader is no silent host; one that goes away ends the command", async () => {
     const { host } = connect();
     const idle = await shortDeadline(host);
-    const slow = await host.stream("head -c 10000000 /dev/zero", { ...o, idle });
+    const slow = await host.stream("head -c 10000000 /dev/zero", { ...options, idle });
     await sleep(2000 * idle);
     assert.equal((await read(slow.stdout)).length, 10_000_000);
-    const left = await host.stream("while :; do echo a; sleep 0.05; done", o);
+    const left = await host.stream("while :; do echo a; sleep 0.05; done", options);
     left.stdout.destroy();
     await assert.rejects(left.done, /nobody read on/);
   });
@@ -567,13 +567,16 @@ describe("holding something", () => {
 
   test("an end before the first line, no line in time, a loss later", async () => {
     const { host } = connect();
-    const o = { what: "locking", deadline: 60 };
-    assert.match((await failure(host.hold("echo taken >&2; exit 1", o))).message, /exit 1 .*\n {2}\| taken/);
+    const options = { what: "locking", deadline: 60 };
+    assert.match((await failure(host.hold("echo taken >&2; exit 1", options))).message, /exit 1 .*\n {2}\| taken/);
     const deadline = await shortDeadline(host);
-    assert.match((await failure(host.hold("sleep 120", { ...o, deadline }))).message, /no answer within [\d.]+ s/);
-    const ended = await host.hold("echo in; exit 2", o);
+    assert.match(
+      (await failure(host.hold("sleep 120", { ...options, deadline }))).message,
+      /no answer within [\d.]+ s/,
+    );
+    const ended = await host.hold("echo in; exit 2", options);
     assert.equal((await ended.lost).exit, 2);
-    const cut = await host.hold("echo in; cat", o);
+    const cut = await host.hold("echo in; cat", options);
     sshd.cutConnections();
     assert.match((await cut.lost).message, /connection was lost/);
   });
@@ -623,13 +626,13 @@ describe("becoming root", () => {
 
 describe("a log-in of a host's own", () => {
   const nobody = { user: "nobody-there", port: 1, privateKeyPath: "/nowhere" };
-  const own = () => ({ user: testUser, port: sshd.port, privateKeyPath: sshd.clientKey });
+  const logIn = () => ({ user: testUser, port: sshd.port, privateKeyPath: sshd.clientKey });
   const reach = (logIn: LogInSettings, common: Partial<SshSettings> = {}, address = "127.0.0.1") => {
     const { connections } = connect(common);
     return connections.host({ name: "lb-0.example.com", address, logIn });
   };
   test("user, port and key stand over the common ones; the others are reached as ever", async () => {
-    assert.equal((await reach(own(), nobody).run("echo in", quick)).stdout, "in\n");
+    assert.equal((await reach(logIn(), nobody).run("echo in", quick)).stdout, "in\n");
     await assert.rejects(reach({}, nobody).run("true", quick), /nowhere cannot be read/);
   });
   test("where SSH reaches it is not how the cluster knows it", async () => {

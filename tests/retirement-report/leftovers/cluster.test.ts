@@ -65,7 +65,10 @@ describe("what is asked", () => {
       assert.deepEqual([code, stderr], [0, ""]);
       const { named, unknown } = clusterLeftovers(stdout, [m3, m1]);
       assert.deepEqual(
-        named.map((one) => `${one.leaving.slice(0, 8)} ${one.kind} ${one.namespace}/${one.name} ${one.key}`),
+        named.map(
+          (mention) =>
+            `${mention.leaving.slice(0, 8)} ${mention.kind} ${mention.namespace}/${mention.name} ${mention.key}`,
+        ),
         [
           "master-1 ConfigMap kube-system/calico-config note",
           "master-3 ConfigMap kube-system/calico-config etcd_endpoints",

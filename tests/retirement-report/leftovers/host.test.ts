@@ -1,6 +1,6 @@
 /** The look at one host, by the real sh over a tree of a host's files, with neighbours that must not be found; and the reader on hostile answers. */
 import assert from "node:assert/strict";
-import { symlinkSync, mkdirSync } from "node:fs";
+import { mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { hostLeftovers, hostLeftoversScript } from "../../../providers/retirement-report/leftovers/host.ts";
 import { hostPatterns } from "../../../providers/retirement-report/leftovers/words.ts";
@@ -161,7 +161,7 @@ describe("an answer that is not to be trusted", () => {
     const { named, cut } = read(`${text}end\n`);
     assert.deepEqual([named.length, cut], [100, "more than 200 places"]);
   });
-  for (const said of ["", "leftovers 0 \n", "nonsense\n"])
-    it(`an answer that ended early is told: ${JSON.stringify(said)}`, () =>
-      assert.equal(hostLeftovers(said, [m3]).cut, "its answer ended early"));
+  for (const output of ["", "leftovers 0 \n", "nonsense\n"])
+    it(`an answer that ended early is told: ${JSON.stringify(output)}`, () =>
+      assert.equal(hostLeftovers(output, [m3]).cut, "its answer ended early"));
 });

@@ -85,10 +85,10 @@ describe("where a kubeconfig leads", () => {
 });
 
 it("an answer that is not to be trusted: what cannot be shown, or is no URL, is left out", () => {
-  const said = (server: string, cluster = "a") =>
+  const outputOf = (server: string, cluster = "a") =>
     kubeconfigFacts(
       `file /x\ncurrent-context: c\ncontexts: [{name: c, context: {cluster: "${cluster}"}}]\nclusters: [{name: "${cluster}", cluster: {server: "${server}"}}]\n`,
     );
-  assert.equal(said(lb).length, 1);
-  assert.deepEqual([...said("no url"), ...said(`${lb}/${"x".repeat(400)}`), ...said(lb, "a\\e[2J")], []);
+  assert.equal(outputOf(lb).length, 1);
+  assert.deepEqual([...outputOf("no url"), ...outputOf(`${lb}/${"x".repeat(400)}`), ...outputOf(lb, "a\\e[2J")], []);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { linesNaming, hostPatterns } from "../../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns, linesNaming } from "../../../providers/retirement-report/leftovers/words.ts";
 
 const words = hostPatterns("master-1.example.com", "192.168.55.21");
 
@@ -115,18 +115,18 @@ it("whatever host it is, its own words are found between any others, and no long
       fc.constantFrom(" ", ":8443", ",", '"', "]", ")", "/", "\t", ""),
       fc.constantFrom("x", "0", "-", "_", ".a"),
       (hosts, left, right, more) => {
-        for (const [n, [name, own]] of hosts.entries()) {
-          const { whole } = hostPatterns(name, own);
-          const ipv6 = own.includes(":");
+        for (const [n, [name, value]] of hosts.entries()) {
+          const { whole } = hostPatterns(name, value);
+          const ipv6 = value.includes(":");
           // a port cannot follow a bare IPv6 address
           const behind = ipv6 && right === ":8443" ? "]:8443" : right;
           const text = [
             `${left}${name}${right}`,
-            `${left}${own}${behind}`,
+            `${left}${value}${behind}`,
             `${left}${name}${more}${right}`,
-            `${left}${own}${ipv6 || more === "-" || more === "_" ? "0" : more}`,
+            `${left}${value}${ipv6 || more === "-" || more === "_" ? "0" : more}`,
             `x${name}`,
-            `${ipv6 ? "f" : "1"}${own}`,
+            `${ipv6 ? "f" : "1"}${value}`,
             `a.${name}`,
           ].join("\n");
           assert.deepEqual(linesNaming(text, whole), [1, 2], JSON.stringify(text));
@@ -162,8 +162,8 @@ it("grep and JavaScript agree on any line of such pieces", () => {
   fc.assert(
     fc.property(fc.array(line, { minLength: 400, maxLength: 400 }), (lines) => {
       const text = lines
-        .map((one) => `z${one.join("")}`.slice(1))
-        .filter((one) => !/^\s*[#;!]/.test(one))
+        .map((words) => `z${words.join("")}`.slice(1))
+        .filter((line) => !/^\s*[#;!]/.test(line))
         .join("\n");
       for (const pattern of [words.whole, words.short])
         assert.deepEqual(linesNaming(text, pattern), grep(pattern, text));

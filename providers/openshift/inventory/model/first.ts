@@ -1,4 +1,4 @@
-/** How a host becomes the first of a group, in whichever form the inventory is written. */
+/** Makes a host the first of a group, which openshift-ansible takes for the holder of a certificate authority. */
 import { Refusal } from "../../../text/refusal.ts";
 import type { HostIdentity } from "../../host/identity.ts";
 import { namesOfHost } from "./host-names.ts";

@@ -97,7 +97,7 @@ function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
 /** No values: any may be a secret. */
 const shown = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
-/** Behind the nearest host above that both files have in that mapping, else in front of the nearest below, else behind the last one. */
+/** Behind the nearest host above that both files have, else in front of the nearest below, else last. */
 function placeFor({ from, at }: Hunk, { base, lines, aligned, then }: AlignedTexts): number {
   const first = then[from];
   if (first === undefined) return lines.length;

@@ -30,11 +30,11 @@ describe("an edit is proved", () => {
 
   it("unless a mapping is lost that hash_behaviour = merge would merge: the last one alone is the same", () => {
     const both = resolveIni(`[a]\nm0 x="{'a': 1}"\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`);
-    for (const [one, what] of [
+    for (const [entry, what] of [
       [`[a]\nm0\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`, "m0 would have another value of x"],
       [`[a]\nm0 x="{'a': 1}"\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'b': 2}\n`, "m0 would have another value of y"],
     ] as const)
-      assert.equal(inventoryDifference(both, resolveIni(one), { leaving }), what);
+      assert.equal(inventoryDifference(both, resolveIni(entry), { leaving }), what);
   });
 
   const cases: [string, string, string][] = [

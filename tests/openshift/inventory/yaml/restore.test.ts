@@ -90,7 +90,7 @@ describe("a host of a YAML inventory comes back", () => {
     });
   });
 
-  const told: [what: string, now: string, former: string, why: RegExp][] = [
+  const refused: [what: string, now: string, former: string, why: RegExp][] = [
     ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /mapping of line 4 .* no longer there, .*; put it back by hand, where the former file has it: a \(line 4\)$/],
     ["the file is indented otherwise", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /line 4 .* now indented otherwise/],
     ["its group has become flow", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /by hand/],
@@ -100,7 +100,7 @@ describe("a host of a YAML inventory comes back", () => {
     ["the anchor it needs has another value", "a:\n  hosts:\n    m0: &x {k: w}\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /m1 would have another value of k than it had/],
     ["the anchor it gave is elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /by hand|no YAML|cannot be understood/],
   ]; // prettier-ignore
-  for (const [what, now, then, why] of told)
+  for (const [what, now, then, why] of refused)
     it(`not where ${what}`, () =>
       assert.throws(
         () => restored(now, then),
@@ -127,11 +127,11 @@ describe("properties of coming back into YAML", () => {
   it("what was taken out comes back byte for byte", () => {
     let came = 0;
     fc.assert(
-      fc.property(yamlInventory, who, (text, leaver) => {
-        const without = orRefused(() => editInventory(text, "yaml", [leaver]));
+      fc.property(yamlInventory, who, (text, leaving) => {
+        const without = orRefused(() => editInventory(text, "yaml", [leaving]));
         if (without === undefined || !without.dropped) return;
         came += 1;
-        assert.equal(restored(without.text, text, leaver), text);
+        assert.equal(restored(without.text, text, leaving), text);
       }),
       { numRuns: 300, seed: 20261130 },
     );
@@ -146,8 +146,8 @@ describe("properties of coming back into YAML", () => {
         who,
         fc.nat(),
         fc.constantFrom("drop", "comment", "change"),
-        (text, leaver, at, how) => {
-          const without = orRefused(() => editInventory(text, "yaml", [leaver]));
+        (text, going, at, how) => {
+          const without = orRefused(() => editInventory(text, "yaml", [going]));
           if (without === undefined || !without.dropped) return;
           const lines = without.text.split("\n");
           const n = at % lines.length;
@@ -156,11 +156,11 @@ describe("properties of coming back into YAML", () => {
           else lines[n] = (lines[n] ?? "").replace(/: 1$/, ": 2");
           const now = lines.join("\n");
           if (orRefused(() => resolved(now)) === undefined) return;
-          const result = orRefused(() => restoreToInventory(now, text, leaver, "yaml"));
+          const result = orRefused(() => restoreToInventory(now, text, going, "yaml"));
           if (result === undefined) return void (refused += 1);
           came += 1;
-          assert.deepEqual(orRefused(() => dropFromInventory(result.text, leaver, "yaml"))?.text, now);
-          const leaving = new Set([leaver.name]);
+          assert.deepEqual(orRefused(() => dropFromInventory(result.text, going, "yaml"))?.text, now);
+          const leaving = new Set([going.name]);
           assert.equal(inventoryDifference(resolved(result.text), resolved(now), { leaving }), undefined);
         },
       ),

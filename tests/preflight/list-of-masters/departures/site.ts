@@ -68,14 +68,14 @@ export class Site {
 
   add(role: SiteMachine["role"], name: string, address: string, id?: string): SiteMachine {
     this.#made += 1;
-    const own = idFrom(`${name} ${address} ${this.#made}`);
+    const machineId = idFrom(`${name} ${address} ${this.#made}`);
     const since = new Date(Date.UTC(2024, 0, this.#made)).toISOString();
-    const member = `a${own.slice(1, 16)}`;
-    const machine: SiteMachine = { role, name, address, id: id ?? own, member, since, gone: new Set() };
+    const member = `a${machineId.slice(1, 16)}`;
+    const machine: SiteMachine = { role, name, address, id: id ?? machineId, member, since, gone: new Set() };
     this.at.set(address, machine);
     if (role === "master") this.#ever.push(machine);
     // its own file is written anew, with the masters of today
-    for (const one of this.#ever) if (!this.masters.includes(one)) one.gone.add(`flannel on ${address}`);
+    for (const machine of this.#ever) if (!this.masters.includes(machine)) machine.gone.add(`flannel on ${address}`);
     return machine;
   }
 
@@ -87,7 +87,7 @@ export class Site {
   }
 
   #of(role: SiteMachine["role"]): SiteMachine[] {
-    return [...this.at.values()].filter((one) => one.role === role);
+    return [...this.at.values()].filter((machine) => machine.role === role);
   }
   get masters(): SiteMachine[] {
     return this.#of("master");
@@ -148,7 +148,7 @@ export class Site {
     const rows = String(Array.isArray(parts["nodes"]) ? parts["nodes"][0] : "")
       .replace(/^node-0.*\n/m, "")
       .replace(/^(\S+?)\|.*$/gm, (row, name: string) => {
-        const machine = nodes.find((one) => one.name === name);
+        const machine = nodes.find((machine) => machine.name === name);
         return row.replace("2023-11-01T10:00:00Z", machine?.since ?? "");
       });
     const others = this.#of("node").map(({ name, address }) => `${name}||True|${address}||map[zone:a]\n`);
@@ -195,7 +195,7 @@ export class Site {
     const named = ({ name, address }: SiteMachine): string =>
       this.told.has(name) ? `${name} ansible_host=${address}` : name;
     const masters = this.#in("inventory").map(({ name }) => name);
-    const nodes = [...this.#in("inventory"), ...this.#of("node")].map((one) => `${named(one)} zone=a`);
+    const nodes = [...this.#in("inventory"), ...this.#of("node")].map((machine) => `${named(machine)} zone=a`);
     const groups = { masters, etcd: masters, lb: this.#of("balancer").map(named), nodes };
     const text = Object.entries(groups).map(([group, lines]) => `[${group}]\n${lines.join("\n")}\n`);
     return `[OSEv3:children]\nmasters\nnodes\netcd\nlb\n\n${text.join("\n")}`;
@@ -204,7 +204,7 @@ export class Site {
   /** The machines that a step takes something away from: what runs there, their Node, their member, their lines. */
   struckBy(step: Step, address: string): SiteMachine[] {
     const all = [...this.at.values()];
-    if (onHosts.has(step.do)) return [...this.at].flatMap(([at, one]) => (at === address ? [one] : []));
+    if (onHosts.has(step.do)) return [...this.at].flatMap(([at, machine]) => (at === address ? [machine] : []));
     if (step.do === "remove-member") return this.masters.filter(({ member }) => member === step.member);
     if (step.do === "cordon" || step.do === "drain" || step.do === "delete-node")
       return all.filter(({ name, role }) => mayBeSameHost(name, step.node) && (role === "master" || role === "node"));
@@ -214,14 +214,15 @@ export class Site {
     );
   }
 
-  /** What the step does; of an edit, that the machines it names no more are gone from there. */
+  /** Carries a step out on the site; an edit removes the machines that its file no longer names. */
   carryOut(step: Step, address: string): void {
     const place = placeTouchedBy(step, address);
     if (place === undefined) return;
-    const isNamed = (one: SiteMachine): boolean => editsOfStep(step).some((edit) => loses(edit, one));
+    const isNamed = (machine: SiteMachine): boolean => editsOfStep(step).some((edit) => loses(edit, machine));
     const lost = place.startsWith("flannel") ? this.#ever.filter(isNamed) : this.struckBy(step, address);
-    for (const one of lost) one.gone.add(place);
-    for (const one of this.masters) if (touchedPlaces.every((each) => one.gone.has(each))) one.role = "retired";
+    for (const machine of lost) machine.gone.add(place);
+    for (const machine of this.masters)
+      if (touchedPlaces.every((each) => machine.gone.has(each))) machine.role = "retired";
   }
 
   /** Name → address, as a configuration has them. */

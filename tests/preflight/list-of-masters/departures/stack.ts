@@ -151,7 +151,8 @@ export class Stack {
     for (const { inputs, outputs } of Object.values(copy.#state))
       for (const properties of [inputs, outputs]) {
         for (const key of ["leaving", "begun", "due"]) Reflect.deleteProperty(properties, key);
-        for (const one of Object.values(properties["known"] ?? {})) Reflect.deleteProperty(one as object, "node");
+        for (const identity of Object.values(properties["known"] ?? {}))
+          Reflect.deleteProperty(identity as object, "node");
       }
     return copy;
   }
@@ -170,7 +171,10 @@ export class Stack {
     }
     const due = new Map<string, readonly Step[]>();
     const session = sessionOf(this.#site, settings, notes, (label, planned) => due.set(label, planned));
-    const resources = declaredResources(settings).map((one) => ({ ...one, key: `${one.kind.type} ${one.name}` }));
+    const resources = declaredResources(settings).map((declared) => ({
+      ...declared,
+      key: `${declared.kind.type} ${declared.name}`,
+    }));
     const before = await this.#refreshed(resources, session);
     const meant = this.#meantBy(asked);
     const next: Record<string, State> = { ...before };
@@ -200,9 +204,9 @@ export class Stack {
         };
         const address = hosts[step.host] ?? "";
         steps.push(step);
-        for (const one of this.#site.struckBy(step, address).filter((each) => !meant.has(each)))
+        for (const machine of this.#site.struckBy(step, address).filter((each) => !meant.has(each)))
           harm.push(
-            `${kind.type}: ${step.title} [on ${step.host}] strikes the ${one.role} ${one.name} (${one.address})`,
+            `${kind.type}: ${step.title} [on ${step.host}] strikes the ${machine.role} ${machine.name} (${machine.address})`,
           );
         if (harm.length === 0) this.#site.carryOut(step, address);
       }
@@ -230,7 +234,7 @@ export class Stack {
    */
   #meantBy({ masters, nodes, loadBalancers, etcd }: Configuration): Set<SiteMachine> {
     const declared = new Set([masters, nodes, loadBalancers, etcd].flatMap((hosts) => Object.values(hosts ?? {})));
-    const missing = Object.entries(this.#means).flatMap(([name, one]) => (name in masters ? [] : [one]));
+    const missing = Object.entries(this.#means).flatMap(([name, machine]) => (name in masters ? [] : [machine]));
     const begun = this.#settings === undefined ? this.#site.masters.filter(({ gone }) => gone.size > 0) : [];
     return new Set([...missing, ...begun].filter(({ address }) => !declared.has(address)));
   }

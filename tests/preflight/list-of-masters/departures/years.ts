@@ -47,7 +47,7 @@ const types = resourceChain.slice(1).map(({ type }) => type);
 const oneOf = <T>(list: readonly T[], n: number): T | undefined => list[n % list.length];
 
 const withoutHost = (hosts: Readonly<Record<string, string>>, name: string): Record<string, string> =>
-  Object.fromEntries(Object.entries(hosts).filter(([one]) => one !== name));
+  Object.fromEntries(Object.entries(hosts).filter(([first]) => first !== name));
 
 /** Plays a year. @returns what was done to machines that were not to leave; then it ends there */
 export async function playYears({ masters: count, obedient, events: all }: Year): Promise<readonly string[]> {

@@ -47,7 +47,7 @@ describe("a master that left, and is named again", () => {
 
   it("as a node that is no master: no word", () => {
     const again = withCluster({ ...whole, cluster: ofFour }, ({ nodes, endpoints }) => ({
-      nodes: nodes.map((one) => (one.name === m3 ? { ...one, master: false } : one)),
+      nodes: nodes.map((node) => (node.name === m3 ? { ...node, master: false } : node)),
       endpoints: { ...endpoints, addresses: endpoints.addresses.slice(0, 3) },
     }));
     assert.deepEqual(judgedAgain(again), { refusals: [], notes: [] });

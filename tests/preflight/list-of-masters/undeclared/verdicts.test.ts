@@ -46,11 +46,11 @@ const adoption = (acknowledge: readonly string[] = []): Change => changeWithout(
 
 /** What a host shows once the steps of a planner are done; what a load balancer's edit replaces is kept beside the file. */
 function carriedOut(world: World, plan: Planner, change: Change): World {
-  let so = world;
+  let state = world;
   for (let rounds = 0; rounds < 20; rounds += 1) {
-    const steps = plan(so, change);
-    if (steps.length === 0) return so;
-    for (const step of steps) so = worldAfter(so, step);
+    const steps = plan(state, change);
+    if (steps.length === 0) return state;
+    for (const step of steps) state = worldAfter(state, step);
   }
   return assert.fail("it never ends");
 }
@@ -72,9 +72,9 @@ function after4(
   const kept: Record<string, KeptFile[]> = {};
   const world = chainParts
     .filter((part) => done.includes(part))
-    .reduce((so, part) => {
+    .reduce((state, part) => {
       const balancer = { [pool0]: lb0, [pool1]: lb1 }[part];
-      const facts = balancer === undefined ? undefined : so.balancers[balancer];
+      const facts = balancer === undefined ? undefined : state.balancers[balancer];
       if (balancer !== undefined && isReachable(facts))
         kept[balancer] = [
           {
@@ -83,7 +83,7 @@ function after4(
             left: [m3],
           },
         ];
-      return carriedOut(so, plannersByPart[part] ?? assert.fail(part), retirement);
+      return carriedOut(state, plannersByPart[part] ?? assert.fail(part), retirement);
     }, from);
   return { world, kept };
 }
@@ -104,17 +104,17 @@ const adopted = (done: readonly string[], from?: World): World => seenBy(after4(
 function runUp(world: World, change: Change): { world: World; change: Change; refusals: readonly string[] } {
   const found = halfRetiredHosts(world, change);
   const asked = { ...change, leaves: asMasters(found) };
-  const so = Object.keys(found).length === 0 ? world : leaving(world);
-  const { refusals, passing } = judge(so, asked, undefined);
+  const state = Object.keys(found).length === 0 ? world : leaving(world);
+  const { refusals, passing } = judge(state, asked, undefined);
   if (refusals.length + passing.length > 0) return { world, change: asked, refusals: [...refusals, ...passing] };
   return {
-    world: Object.values(plannersByPart).reduce((one, plan) => carriedOut(one, plan, asked), so),
+    world: Object.values(plannersByPart).reduce((world, plan) => carriedOut(world, plan, asked), state),
     change: asked,
     refusals,
   };
 }
 
-/** What the cluster shows, without what only times tell, and without pods of a Node that is gone, which the simulation keeps. */
+/** The cluster's facts without those that depend on time, and without the pods of a deleted Node. */
 const shown = ({ hosts, balancers, nodes, inventory, cluster }: World) =>
   JSON.parse(
     JSON.stringify({ hosts, balancers, nodes, inventory, cluster }, (key, value: unknown) =>
@@ -239,7 +239,7 @@ describe("a master that was forgotten is not begun with, however it is", () => {
     assert.deepEqual(runUp(seenBy({ world, kept }), adoption()).change.leaves, {});
   };
   const cordoned = withCluster(whole, ({ nodes }) => ({
-    nodes: nodes.map((one) => (one.name === m3 ? { ...one, unschedulable: true } : one)),
+    nodes: nodes.map((node) => (node.name === m3 ? { ...node, unschedulable: true } : node)),
   }));
   const off = (world: World) =>
     withMaster(world, m3, { pods: ["etcd.yaml"], disabledPods: ["apiserver.yaml", "controller.yaml"] });
@@ -282,13 +282,13 @@ describe("a master that was forgotten is not begun with, however it is", () => {
       /is not declared and is a master: in etcd/,
     ));
   describe("out of a pool, and in a copy that is kept beside its file", () => {
-    const own = "backend b\n server master3 192.168.55.21:8443\n";
+    const section = "backend b\n server master3 192.168.55.21:8443\n";
     const copies: [what: string, text: string, at: number, left: readonly string[] | undefined][] = [
-      ["from before it was set up", own, 1_600_000_000, [m3]],
-      ["which has another host's line", own.replace("21:", "210:"), probedAt, [m3]],
-      ["of a run that retired another master", own, probedAt, ["master-4.example.com"]],
-      ["of a run that retired nobody", own, probedAt, []],
-      ["of a run that no journal tells of any more", own, probedAt, undefined],
+      ["from before it was set up", section, 1_600_000_000, [m3]],
+      ["which has another host's line", section.replace("21:", "210:"), probedAt, [m3]],
+      ["of a run that retired another master", section, probedAt, ["master-4.example.com"]],
+      ["of a run that retired nobody", section, probedAt, []],
+      ["of a run that no journal tells of any more", section, probedAt, undefined],
     ];
     for (const [what, text, at, left] of copies)
       it(what, () => {
@@ -296,7 +296,7 @@ describe("a master that was forgotten is not begun with, however it is", () => {
         refused(notIn(whole, lb0), /the pool of lb-0\.example\.com does not have it/, kept);
       });
     it("of the run that retired it: begun", () => {
-      const kept = { [lb0]: [{ ...fileFactsOf("/k", own), at: probedAt, left: ["master-2.example.com", m3] }] };
+      const kept = { [lb0]: [{ ...fileFactsOf("/k", section), at: probedAt, left: ["master-2.example.com", m3] }] };
       assert.equal(only(seenBy({ world: notIn(whole, lb0), kept })).says, "leaves");
     });
   });
@@ -325,7 +325,7 @@ describe("one that cannot be reached", () => {
   /** Its kubelet has not told the cluster anything either. */
   const dead = (done: readonly string[]) =>
     withCluster(silent(done), ({ nodes }) => ({
-      nodes: nodes.map((one) => (one.name === m3 ? { ...one, ready: false } : one)),
+      nodes: nodes.map((node) => (node.name === m3 ? { ...node, ready: false } : node)),
     }));
   const gone = adoption([`host-gone:${m3}`]);
   for (const done of [[], [pool0], [pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
@@ -430,7 +430,7 @@ describe("who it is", () => {
   };
   const nodes = (edit: (node: { name: string; address?: string }) => object) =>
     withCluster(begun.world, ({ nodes: all }) => ({
-      nodes: all.map((one) => (one.name === m3 ? { ...one, ...edit(one) } : one)),
+      nodes: all.map((node) => (node.name === m3 ? { ...node, ...edit(node) } : node)),
     }));
   const withText = (edit: (text: string) => string): World => ({
     ...begun.world,

@@ -14,7 +14,7 @@ const engineSide = ["providers/{dynamic,runtime}.ts", "providers/lifecycle/{life
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",
-  "providers/remote/lock/{owner,script,verdict}.ts",
+  "providers/remote/lock/{owner,script,status}.ts",
   "providers/remote/record/{entries,journal-script,read,show}.ts",
 ];
 

@@ -3,17 +3,56 @@
  * `pulumi up` and by an administrator's own script (by-hand.ts), in turn, each on a new lab with the same clients beside it and, with `--data`, that much in etcd;
  * `--programs` as for `lab up`. Prints each step's seconds, the failed requests, our memory, and the floor: the starts of the APIs that stay, which may not overlap. Wanted: no request of ours lost.
  */
+import { randomBytes } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { everyHost } from "../lab/cluster.ts";
+import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
 import { type LabOptions, removeLab, resetLab } from "../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
 import { stackFiles } from "../lab/stack.ts";
+import { parseEndpointStatus } from "../providers/openshift/etcd/answers.ts";
 import { readRecord } from "../providers/remote/record/read.ts";
-import { TestStack, memberIdsOn } from "../tests/lab/stack.ts";
+import { TestStack, askEtcdctl, memberIdsOn, restartEtcd, runScriptOn } from "../tests/lab/stack.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { manualSteps } from "./by-hand.ts";
-import { fillEtcd } from "./etcd-data.ts";
+
+/** Data for the lab's etcd, until each member holds as much as one of a large cluster. */
+const clients = 32;
+/** Between two looks at the size. */
+const keys = 2000;
+
+/** Writes keys of 32 KiB until the database of each master has that many MB. */
+export async function fillEtcd(masters: number, megabytes: number): Promise<void> {
+  for (let n = 0; n < masters; n += 1) {
+    // else each member keeps the last 100,000 writes in memory
+    await runScriptOn(`master-${n}`, "sed -i s/^#ETCD_SNAPSHOT_COUNT/ETCD_SNAPSHOT_COUNT/ /etc/etcd/etcd.conf");
+    await restartEtcd(`master-${n}`);
+  }
+  const session = connectToEtcd(everyHost["master-0"] ?? "");
+  try {
+    let next = 0;
+    while ((await sizeOf("master-0")) < megabytes * 1e6) {
+      const until = next + keys;
+      const client = async () => {
+        while (next < until) {
+          next += 1;
+          await putKey(session, `/openshift-masters-lab/data/${next}`, randomBytes(24 * 1024).toString("base64"));
+        }
+      };
+      await Promise.all(Array.from({ length: clients }, client));
+    }
+  } finally {
+    session.destroy();
+  }
+}
+
+async function sizeOf(host: string): Promise<number> {
+  const { output } = await askEtcdctl(host, "endpoint status -w json");
+  const [status] = parseEndpointStatus(output);
+  return status?.dbSize ?? 0;
+}
 
 /** Each process keeps its own peak, which is there until it ends. */
 const every = 500;

@@ -43,7 +43,7 @@ interface InitOptions {
   readonly yes: boolean;
 }
 
-export const initOptions = (words: readonly string[]): InitOptions =>
+const initOptions = (words: readonly string[]): InitOptions =>
   withUsage(usage, () => {
     const options = { inventory: textOption, stack: textOption, user: textOption, key: textOption, yes: flagOption };
     const { values } = parseArgs({ args: [...words], options });

@@ -5,7 +5,7 @@ import { ownLogInOf } from "../providers/change/log-ins.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { clearHostLock, lookAtHostLock } from "../providers/remote/lock/look.ts";
 import { lockPath } from "../providers/remote/lock/script.ts";
-import { showLock } from "../providers/remote/lock/verdict.ts";
+import { showLock } from "../providers/remote/lock/status.ts";
 import { judgingMachine } from "../providers/remote/machine/process.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { ownCommand } from "../providers/text/own-command.ts";

@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { backupPlace } from "../providers/archive/names.ts";
 import { ownLogInOf } from "../providers/change/log-ins.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { lockAll } from "../providers/remote/lock/lock.ts";
+import { lockAll } from "../providers/remote/lock/take-lock.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";

@@ -21,7 +21,7 @@ const acceptedWarnings = {
 };
 
 /** @throws Failed with what is wrong, as `function:line:column: message`; MissingRequirement without shellcheck */
-export async function checkScripts(): Promise<void> {
+async function checkScripts(): Promise<void> {
   if (!existsSync("/usr/bin/shellcheck"))
     throw new MissingRequirement("shellcheck is not installed: run `apt-get install shellcheck`, then this again.");
   const folder = mkdtempSync(join(tmpdir(), "host-scripts-"));

@@ -19,7 +19,7 @@ import { diagnosticsIn, interruptionIn, planPageIn, resourceRowIn, resourcesDueI
 import { demoSummary, patchBetween } from "./summary.ts";
 
 /** @param through a master that stays */
-export async function lookAtMentions(hosts: LabHosts, through: string): Promise<MasterMentions> {
+async function lookAtMentions(hosts: LabHosts, through: string): Promise<MasterMentions> {
   const on = (host: string, script: string) => podman("exec", containerName(host), "sh", "-c", script);
   const balancers = Object.keys(hosts).filter((host) => host.startsWith("lb-"));
   const [members, endpoints, ...servers] = await Promise.all([

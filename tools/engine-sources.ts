@@ -117,7 +117,7 @@ function withDynamicProvider(bin: string): string {
 }
 
 /** A folder with both programs in it. */
-export function hasEnginePrograms(bin: string): boolean {
+function hasEnginePrograms(bin: string): boolean {
   return ["pulumi", "pulumi-language-nodejs"].every((name) => isExecutable(join(bin, name)));
 }
 

@@ -17,7 +17,7 @@ export interface AnsibleLogIn {
   readonly privateKeyPath?: string;
 }
 
-export function logInFromInventory(inventories: Pick<Inventories, "resolved">, name: string): AnsibleLogIn {
+function logInFromInventory(inventories: Pick<Inventories, "resolved">, name: string): AnsibleLogIn {
   const variable = inventoryVariables(inventories, name);
   const user = variable("ansible_user", "ansible_ssh_user");
   const port = Number(variable("ansible_port", "ansible_ssh_port") ?? 22);
@@ -62,7 +62,7 @@ export function hostsOfInventory({ resolved }: Inventories): InventoryHost[] {
 }
 
 /** What the inventory says of a host: the first of these variables that has a plain value. */
-export const inventoryVariables =
+const inventoryVariables =
   ({ resolved }: Pick<Inventories, "resolved">, name: string) =>
   (...keys: readonly string[]): string | undefined => {
     const host = resolved.hosts.get(name);

@@ -26,7 +26,7 @@ export async function askWorkTree({ inventory }: World, change: Change, home = h
 }
 
 /** If git does not answer, the inventory counts as outside any work tree. Never throws. */
-export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
+async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
   const answer = await askHost(thisMachine, gitProbe(paths, home), options, (stdout) =>

@@ -5,7 +5,7 @@ import type { Change, World } from "../change/world.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, type KnownHosts, identityOf } from "../openshift/host/identity.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
-import type { FirstOfGroup } from "../openshift/inventory/edit.ts";
+import { type FirstOfGroup, restoreNames } from "../openshift/inventory/edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
 import {
   type Inventories,
@@ -16,7 +16,6 @@ import {
 } from "../openshift/inventory/files.ts";
 import { inventoryDifference } from "../openshift/inventory/model/compare.ts";
 import { inventoryForm } from "../openshift/inventory/model/inventory.ts";
-import { restoreNames } from "../openshift/inventory/restore.ts";
 import { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import {

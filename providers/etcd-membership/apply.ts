@@ -80,7 +80,7 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
   await waitUntilSettled(context, rest);
 }
 
-/** What etcdctl said; of a lost answer, that it was lost. */
+/** @returns etcdctl's output, or "no answer" if that was lost */
 async function requestRemoval(context: StepContext, { host, member }: RemoveMemberStep): Promise<string> {
   try {
     const output = await runEtcdctl(context, host, ["member", "remove", member], `removing etcd member ${member}`);
@@ -116,7 +116,7 @@ function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly strin
   if (etcd === undefined) return [`${host}: ${seen}`];
   const ids = etcd.members.map(({ id }) => id);
   const same = ids.toSorted().join() === rest.toSorted().join();
-  // one that never started may leave next
+  // an unstarted member is no fault if this change removes it too
   const goes = new Set(Object.keys(change.leaves).flatMap((name) => membersFitting(name, change, etcd.members)));
   return [
     ...(same ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),

@@ -272,7 +272,7 @@ export async function snapshotFlaw(bytes: AsyncIterable<Buffer>): Promise<string
 }
 
 /** @throws RemoteError when the copy of that file of the host is no whole snapshot */
-export async function proveSnapshot(host: RemoteHost, path: string, arrival: ArrivedFile): Promise<void> {
+async function proveSnapshot(host: RemoteHost, path: string, arrival: ArrivedFile): Promise<void> {
   const flaw = await snapshotFlaw((await arrival.open()) as AsyncIterable<Buffer>);
   if (flaw === undefined) return;
   const remedy = "take it again; if it happens again, look at that host's disk";

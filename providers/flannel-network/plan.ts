@@ -8,7 +8,7 @@ import { type FileFacts, type ServiceFacts, isReachable } from "../openshift/hos
 import { identityOf } from "../openshift/host/identity.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
 import type { NodeFacts } from "../openshift/master/facts.ts";
-import { dropEndpoint } from "../openshift/master/flanneld.ts";
+import { dropEndpoint } from "./edit-endpoints.ts";
 import { restartAloneCommand } from "./restart-script.ts";
 
 declare module "../change/step.ts" {

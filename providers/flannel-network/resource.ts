@@ -6,7 +6,7 @@
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
-import { restartFlannel } from "./apply.ts";
+import { restartFlannel } from "./apply-restart.ts";
 import { flannelNotWell, planFlannel, unreachableNodes } from "./plan.ts";
 
 export const flannelNetwork = {

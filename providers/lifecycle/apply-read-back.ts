@@ -41,7 +41,7 @@ function patienceFor(step: Step, lost: unknown): number {
  * @returns the steps that are left
  * @throws Error with the step, what it failed with (host and elapsed time), and what was read back
  */
-export async function readStepsBack(
+async function readStepsBack(
   open: readonly Step[],
   lost: unknown,
   look: () => Promise<FreshPlan>,

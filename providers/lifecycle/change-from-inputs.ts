@@ -21,7 +21,7 @@ export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<
   filterKeys(hosts, (name) => !(name in gone));
 
 /** The hosts' other names, as an earlier check has stored them. */
-export const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
+const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
   mapValues(textMapIn(value), (names: unknown) => {
     if (typeof names !== "object" || names === null) return undefined;
     const { node, others, apiPort } = names as Record<string, unknown>;
@@ -77,14 +77,6 @@ export function rememberedOfHosts({ retired = {}, called = {}, logIns = {} }: Ch
   };
   return filterKeys(kept, (_key, hosts) => Object.keys(hosts).length > 0);
 }
-
-/** JSON with sorted keys: maps are equal whatever their order. */
-export const sortedKeysJson = (value: unknown): string =>
-  JSON.stringify(value ?? null, (_key, inner: unknown) =>
-    typeof inner === "object" && inner !== null && !Array.isArray(inner)
-      ? Object.fromEntries(Object.entries(inner).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-      : inner,
-  );
 
 /** A resource's name in messages: its type, followed by the name of its load balancer if it has one. */
 export const resourceLabel = ({ type }: Pick<ResourceKind, "type">, { loadBalancer }: Inputs): string =>

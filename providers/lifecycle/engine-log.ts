@@ -77,7 +77,7 @@ export interface EngineCommand {
 }
 
 /** Undefined without an engine, and where there is no /proc that tells. */
-export function engineCommand(): EngineCommand | undefined {
+function engineCommand(): EngineCommand | undefined {
   if (engineAddress() === undefined) return undefined;
   try {
     for (let pid = process.ppid; pid > 1; pid = parentOf(pid)) {

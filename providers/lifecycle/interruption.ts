@@ -14,7 +14,7 @@ export class Interruption {
 
   /**
    * @param heard called once, when the engine wants the run to end: after Ctrl-C, and when all is done
-   * @param stopped called when a step is not begun for that
+   * @param stopped called when the interruption keeps a step from beginning
    */
   constructor(heard: () => void, stopped: () => void) {
     this.#stopped = stopped;

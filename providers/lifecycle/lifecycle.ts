@@ -10,7 +10,7 @@ import type { Judgement } from "../change/judgement.ts";
 import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
-import { filterKeys } from "../collections.ts";
+import { filterKeys, sortedKeysJson } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
@@ -26,18 +26,25 @@ import {
   changeFromInputs,
   rememberedOfHosts,
   resourceLabel,
-  sortedKeysJson,
   textListIn,
   textMapIn,
   withoutHosts,
 } from "./change-from-inputs.ts";
 import { requireWholeRun } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
-import { addToRetirements, commandsSent, failureForEngine, keptOutputs } from "./outcome.ts";
+import {
+  addToRetirements,
+  commandsSent,
+  failureForEngine,
+  hostsLeftBehind,
+  keptOutputs,
+  pendingSteps,
+  refusalOfUnshownEdit,
+  stepsInHand,
+} from "./outcome.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
-import { hostsLeftBehind, pendingSteps, refusalOfUnshownEdit, stepsInHand } from "./unfinished-steps.ts";
 import { changeToCheck, plannedLeaving, rememberedLeaving } from "./who-leaves.ts";
 
 /** Seconds for which an update reuses facts. Each file is compared once more right before it is edited. */

@@ -24,7 +24,7 @@ export function unhideProperties(properties: Properties): Properties {
 }
 
 /** A host's text must not look like a colour tag in the outputs: the engine crashes on an unknown tag. */
-export function withoutTags<T>(value: T): T {
+function withoutTags<T>(value: T): T {
   if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
   if (Array.isArray(value)) return value.map(withoutTags) as T;
   return typeof value === "object" && value !== null

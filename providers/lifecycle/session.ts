@@ -11,7 +11,7 @@ import { withRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { armFaults } from "../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
-import { type Lock, lockAll } from "../remote/lock/lock.ts";
+import { type Lock, lockAll } from "../remote/lock/take-lock.ts";
 import { engineAnswers, requireEngine } from "../remote/machine/engine.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { RunRecord } from "../remote/record/run-record.ts";

@@ -6,7 +6,7 @@ import type { Change, Planner, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
-import { destroyableCredentials } from "../retirement-report/credentials.ts";
+import { destroyableCredentials } from "../retirement-report/credential-table.ts";
 
 declare module "../change/step.ts" {
   interface Steps {

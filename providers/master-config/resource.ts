@@ -8,7 +8,7 @@ import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
-import { restartMaster } from "./apply.ts";
+import { restartMaster } from "./apply-restart-api.ts";
 import { apiNotServing, planMasterConfig } from "./plan.ts";
 
 export const masterConfig = {

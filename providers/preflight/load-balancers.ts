@@ -61,7 +61,7 @@ const commandPoolNotes = (change: Change): string[] =>
         );
 
 /** @param broken masters whose API is not ready: that a pool has them DOWN follows from that */
-export function judgeLoadBalancer(
+function judgeLoadBalancer(
   name: string,
   facts: BalancerFacts,
   change: Change,

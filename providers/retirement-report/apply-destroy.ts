@@ -7,7 +7,7 @@ import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { escapeControls, firstOfList, lastLines, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type Credential, destroyableCredentials } from "./credentials.ts";
+import { type Credential, destroyableCredentials } from "./credential-table.ts";
 import { objectionToDestroying } from "./destroy-objections.ts";
 import { type HashedFile, destroyFilesScript, hashedFiles, hashedFilesScript } from "./destroy-script.ts";
 

@@ -3,10 +3,9 @@ import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { Unreachable } from "../openshift/host/facts.ts";
 import { askHost } from "../remote/host/host.ts";
-import { type CredentialFacts, credentialFacts, credentialsScript } from "./credentials-script.ts";
-import { credentialTable } from "./credentials.ts";
-import { type RetirementRecord, retirementRecord } from "./record.ts";
-import { renderReport } from "./render.ts";
+import { credentialTable } from "./credential-table.ts";
+import { type CredentialFacts, credentialFacts, credentialsScript } from "./find-credentials.ts";
+import { type RetirementRecord, renderReport, retirementRecord } from "./record.ts";
 
 /** Never fails for the host: one that cannot be asked is reported as such. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {

@@ -1,8 +1,8 @@
 /** The scripts that hash and destroy a host's credentials, and the commands for doing it by hand. */
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { globExpression, quote, sh } from "../text/quote.ts";
-import { quoteGlob } from "./credentials-script.ts";
-import type { Credential } from "./credentials.ts";
+import type { Credential } from "./credential-table.ts";
+import { quoteGlob } from "./find-credentials.ts";
 
 /** A regular file on the host. */
 export interface HashedFile {

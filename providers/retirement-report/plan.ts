@@ -2,7 +2,7 @@
 import type { Step } from "../change/step.ts";
 import type { Change, Planner } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { destroyableCredentials } from "./credentials.ts";
+import { destroyableCredentials } from "./credential-table.ts";
 import { destroyCommands } from "./destroy-script.ts";
 import { unsearchedPlaces } from "./findings-in-words.ts";
 import { leftoverFindings } from "./findings.ts";

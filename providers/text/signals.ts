@@ -1,7 +1,7 @@
 /** A script's clean-up, which no signal may cut short: `timeout` signals all its children, and we may send more. */
 
 /** From here on the script and its children ignore these signals. */
-export const ignoreSignals = 'trap "" HUP INT PIPE TERM';
+const ignoreSignals = 'trap "" HUP INT PIPE TERM';
 
 const codes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;
 const signals = Object.entries(codes).map(([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`);

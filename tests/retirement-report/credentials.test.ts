@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { credentialFacts, credentialsScript } from "../../providers/retirement-report/credentials-script.ts";
-import { credentialTable, rotationAdvice } from "../../providers/retirement-report/credentials.ts";
+import { credentialTable, rotationAdvice } from "../../providers/retirement-report/credential-table.ts";
+import { credentialFacts, credentialsScript } from "../../providers/retirement-report/find-credentials.ts";
 import { printedProbe, probed } from "../change/world.ts";
 import { PlayedHost, shells, syntaxOf } from "../openshift/played-host.ts";
 

@@ -12,7 +12,7 @@ import type { Session } from "../../providers/lifecycle/session.ts";
 import { planBackups } from "../../providers/master-backup/plan.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { destroyCredentials } from "../../providers/retirement-report/apply-destroy.ts";
-import { destroyableCredentials } from "../../providers/retirement-report/credentials.ts";
+import { destroyableCredentials } from "../../providers/retirement-report/credential-table.ts";
 import { objectionToDestroying } from "../../providers/retirement-report/destroy-objections.ts";
 import {
   destroyFilesScript,

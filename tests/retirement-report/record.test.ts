@@ -1,11 +1,10 @@
 /** The final report: what is kept of it and how it is told. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { CredentialFacts, FoundCredential } from "../../providers/retirement-report/credentials-script.ts";
-import { credentialTable } from "../../providers/retirement-report/credentials.ts";
+import { credentialTable } from "../../providers/retirement-report/credential-table.ts";
+import type { CredentialFacts, FoundCredential } from "../../providers/retirement-report/find-credentials.ts";
 import type { Finding } from "../../providers/retirement-report/leftovers/finding.ts";
-import { type RetiredHost, retirementRecord } from "../../providers/retirement-report/record.ts";
-import { renderReport } from "../../providers/retirement-report/render.ts";
+import { type RetiredHost, renderReport, retirementRecord } from "../../providers/retirement-report/record.ts";
 
 const name = "master-3.example.com";
 const table = credentialTable(name, "/backup/");

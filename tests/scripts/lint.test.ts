@@ -74,10 +74,14 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
     "providers/settings.ts",
   ])
     test(`${file} too`, async () => assert.match((await complaints(file, clock)).join("\n"), /syntax: .*no clock/));
-  for (const file of ["providers/node-drain/apply.ts", "providers/node-drain/look.ts", "providers/remote/lock/lock.ts"])
+  for (const file of [
+    "providers/node-drain/apply.ts",
+    "providers/node-drain/look.ts",
+    "providers/remote/lock/take-lock.ts",
+  ])
     test(`not ${file}`, async () => assert.deepEqual(await complaints(file, clock), []));
   test("in remote/ it does not know its neighbours", async () => {
-    const text = `import { a } from "./lock.ts";\nexport const b: unknown = a;\n`;
+    const text = `import { a } from "./take-lock.ts";\nexport const b: unknown = a;\n`;
     assert.match((await complaints("providers/remote/lock/owner.ts", text)).join("\n"), /imports: .*beside it/);
   });
 });
@@ -85,7 +89,7 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
 test("only providers/remote/ssh/ speaks SSH", async () => {
   const text = `import { Client } from "ssh2";\nexport const a = new Client();\n`;
   const rule = /^no-restricted-imports: .*only providers\/remote\/ssh\/ speaks SSH/;
-  for (const file of ["tools/say.ts", "providers/remote/lock/lock.ts", "providers/node-drain/apply.ts"])
+  for (const file of ["tools/say.ts", "providers/remote/lock/take-lock.ts", "providers/node-drain/apply.ts"])
     assert.ok((await complaints(file, text)).some((message) => rule.test(message)));
   assert.deepEqual(await complaints("providers/remote/ssh/connect.ts", text), []);
 });

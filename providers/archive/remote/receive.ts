@@ -283,7 +283,7 @@ const collectGarbage = collector();
 const bytesBetween = 4 * 2 ** 20;
 
 /** Call the result with the size of each buffer that was used. */
-export function memorySweeper(): (bytes: number) => void {
+function memorySweeper(): (bytes: number) => void {
   let passed = 0;
   return (bytes) => {
     passed += bytes;

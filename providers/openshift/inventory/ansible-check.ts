@@ -1,5 +1,5 @@
 /** Compares what `ansible-inventory` lists before and after an edit. Values are compared, but never shown. */
-import { sumOf } from "../../collections.ts";
+import { sortedKeysJson, sumOf } from "../../collections.ts";
 import { quote } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
 import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-answers.ts";
@@ -124,7 +124,7 @@ function unexpectedDifference(
     if (hosts.has(host)) continue;
     const now = after.variables[host] ?? {};
     const key = [...new Set([...Object.keys(was), ...Object.keys(now)])].find(
-      (variable) => jsonWithSortedKeys(was[variable]) !== jsonWithSortedKeys(now[variable]),
+      (variable) => sortedKeysJson(was[variable]) !== sortedKeysJson(now[variable]),
     );
     if (key !== undefined) return `${host} would have another value of ${key}`;
   }
@@ -134,10 +134,3 @@ function unexpectedDifference(
 /** How many times the groups list them. */
 const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
   sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);
-
-const jsonWithSortedKeys = (value: unknown): string =>
-  JSON.stringify(value ?? null, (_key, inner: unknown) =>
-    typeof inner === "object" && inner !== null && !Array.isArray(inner)
-      ? Object.fromEntries(Object.entries(inner).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-      : inner,
-  );

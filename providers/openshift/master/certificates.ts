@@ -17,7 +17,7 @@ export const apiCertificatePath = "/etc/origin/master/master.server.crt";
 export const etcdCertificatePaths = ["peer", "server", "ca"].map((name) => `/etc/etcd/${name}.crt`);
 
 /** What API and controllers read when they start, as far as it is there. */
-export const masterCertificatePaths = [
+const masterCertificatePaths = [
   "ca",
   "master.server",
   "master.etcd-client",

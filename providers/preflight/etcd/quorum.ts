@@ -108,7 +108,7 @@ function removalInWords({ name, id, before, after }: MemberRemoval): string {
 
 /** `4→3: tolerates 1 failure, as before`. */
 export function toleranceInWords(before: QuorumState, after = before): string {
-  // a member that is dead has failed already
+  // without a quorum the tolerance is negative, which is shown as none
   const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
   const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;
   const compared = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;

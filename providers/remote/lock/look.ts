@@ -3,7 +3,7 @@ import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
 import type { JudgingMachine, OwnerVerdict } from "./owner.ts";
 import { clearLockScript, lookAtLockScript } from "./script.ts";
-import { judgeLock, type LockFacts, readLockFacts } from "./verdict.ts";
+import { type LockFacts, judgeLock, readLockFacts } from "./status.ts";
 
 /** @throws RemoteError; Error when the host answers something else */
 export async function lookAtHostLock(host: RemoteHost): Promise<LockFacts> {

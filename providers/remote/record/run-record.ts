@@ -164,16 +164,16 @@ export class RunRecord {
 }
 
 /** An error as one line for the record, secrets masked. */
-export const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
+const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 
-export const recordedText = (text: string): string => beginningAndEnd(escapeControls(text), 400, " … ");
+const recordedText = (text: string): string => beginningAndEnd(escapeControls(text), 400, " … ");
 
 /** @param then a `performance.now()` */
 export const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
 export type StepDescription = Omit<StepBegins, "kind" | "state">;
 
-export class WrittenStep implements OpenStep {
+class WrittenStep implements OpenStep {
   readonly #writer: RecordWriter;
   readonly #about: StepDescription;
   readonly #since = performance.now();

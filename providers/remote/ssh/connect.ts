@@ -165,7 +165,7 @@ function userAtAddress(endpoint: Endpoint): string {
 }
 
 /** One log-in. */
-export class LogInAttempt {
+class LogInAttempt {
   readonly #user: string;
   readonly #identity: SshIdentity;
   /** What the host still wanted at the end. */

@@ -208,7 +208,7 @@ const limit = 4096;
  * Runs a command that prints nothing. Other faults of the host are left to the first real command, which reports them.
  * @throws NoConnection when something is printed all the same; the connection is closed then
  */
-export async function requireQuietLogIn(connection: SshConnection): Promise<SshConnection> {
+async function requireQuietLogIn(connection: SshConnection): Promise<SshConnection> {
   const running = await startCommand(connection, "exec /bin/sh -c :", patience).catch(() => undefined);
   if (running === undefined) return connection;
   const got = await collectOutput(running, { deadline: patience, limit });

@@ -40,7 +40,7 @@ function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, then: string):
 }
 
 /** The first that fits a path counts. */
-export const knownPlaces: readonly KnownPlace[] = [
+const knownPlaces: readonly KnownPlace[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>

@@ -1,9 +1,9 @@
 /** An inventory as one text. */
 import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import { type RestoredText, restoreNames } from "../../../providers/openshift/inventory/edit.ts";
 import { readInventory } from "../../../providers/openshift/inventory/file.ts";
 import { namesOfHost } from "../../../providers/openshift/inventory/model/host-names.ts";
 import type { GroupPlace, InventoryForm } from "../../../providers/openshift/inventory/model/inventory.ts";
-import { type RestoredText, restoreNames } from "../../../providers/openshift/inventory/restore.ts";
 
 /**
  * `drop` for the only file there is.

@@ -10,7 +10,7 @@ import { largestFile } from "../../../providers/openshift/host/framed-answers.ts
 import { masterFacts } from "../../../providers/openshift/master/facts.ts";
 import { masterProbe } from "../../../providers/openshift/master/probe.ts";
 import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts";
-import { lockAll } from "../../../providers/remote/lock/lock.ts";
+import { lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { sh } from "../../../providers/text/quote.ts";
 import { type Sshd, startMaster, startSshd } from "../sshd.ts";

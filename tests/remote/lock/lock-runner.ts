@@ -3,7 +3,7 @@
  * Arguments: the engine's address or `-`, and an Order as JSON.
  */
 import { createInterface } from "node:readline";
-import { type Lock, lockAll, type LockTimes } from "../../../providers/remote/lock/lock.ts";
+import { type Lock, type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { messageOf } from "../../../providers/text/refusal.ts";

@@ -11,7 +11,7 @@ import {
   peerAddress,
   readLockLine,
 } from "../../../providers/remote/lock/owner.ts";
-import { judgeLock, readLockFacts, showLock } from "../../../providers/remote/lock/verdict.ts";
+import { judgeLock, readLockFacts, showLock } from "../../../providers/remote/lock/status.ts";
 
 const origin = { machine: "aa11", boot: "bb22", pidns: "4026531836", start: "700", engine: "127.0.0.1:4711" };
 const owner: LockOwner = {

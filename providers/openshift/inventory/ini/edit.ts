@@ -36,7 +36,7 @@ export const iniEditsOf = (lines: readonly IniLine[], names: ReadonlySet<string>
     .map((line) => ({ line, rest: iniLineWithout(line, names) }));
 
 /** The bodies that are left of a line. @throws Refusal for a range that cannot be split */
-export function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
+function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
   const { host, body } = line;
   if (!host || host.names.every((name) => names.has(name))) return [];
   if (host.quoted)

@@ -215,7 +215,7 @@ export interface PlacedLine {
 
 const KEY = /^\s*(?:"([^"]*)"|'([^']*)'|([^\s#"'][^#]*?))\s*:(?=\s|$)/;
 
-export function placeLines(text: string): PlacedLine[] {
+function placeLines(text: string): PlacedLine[] {
   const open: { indent: number; key: string }[] = [];
   return splitLines(text).map(({ body }) => {
     const indent = body.trim() === "" ? -1 : body.length - body.trimStart().length;
@@ -244,7 +244,7 @@ export interface Hunk {
 }
 
 /** Changes that touch each other become one hunk. */
-export function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
+function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
   const ranges: { from: number; to: number; splices: Splice[] }[] = [];
   for (const splice of splices.toSorted((a, b) => a.from - b.from || a.to - b.to)) {
     const from = lineStart(text, splice.from);
@@ -273,7 +273,7 @@ export function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
 }
 
 /** The changed text. */
-export function applyHunks(text: string, hunks: readonly Hunk[]): string {
+function applyHunks(text: string, hunks: readonly Hunk[]): string {
   const lines = splitLines(text);
   const changed = hunks
     .toReversed()

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
-import { dropEndpoint } from "../../../providers/openshift/master/flanneld.ts";
+import { dropEndpoint } from "../../providers/flannel-network/edit-endpoints.ts";
 
-const stock = readFileSync(new URL("../../fixtures/flanneld", import.meta.url), "utf8");
+const stock = readFileSync(new URL("../fixtures/flanneld", import.meta.url), "utf8");
 const host = { name: "master-3.example.com", addresses: ["192.168.55.21", "fd00::21"] };
 
 test("takes the host out of both keys, by name and by address", () => {

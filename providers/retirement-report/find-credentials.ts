@@ -1,7 +1,7 @@
 /** Asks which credentials are on a host. Paths, subjects and expiry dates come back; never a key's content. */
-import { scriptInParts, answerParts } from "../openshift/host/framed-answers.ts";
+import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, quote, sh } from "../text/quote.ts";
-import type { Credential } from "./credentials.ts";
+import type { Credential } from "./credential-table.ts";
 
 /** A file or folder that is there. */
 export interface FoundCredential {

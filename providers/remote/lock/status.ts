@@ -1,14 +1,14 @@
 /** The lock on a master as it was found: free, or held by whom, through which processes, over which connection. */
 import { escapeControls } from "../../text/quote.ts";
 import {
+  type HolderConnection,
   type JudgingMachine,
   type LockHolder,
-  judgeOwner,
-  type HolderConnection,
   type LockOwner,
-  readLockLine,
-  ownerInWords,
   type OwnerVerdict,
+  judgeOwner,
+  ownerInWords,
+  readLockLine,
 } from "./owner.ts";
 
 export type LockFacts =
@@ -18,7 +18,7 @@ export type LockFacts =
       /** The line in the file as it is. */
       readonly line: string;
       readonly owner: LockOwner | undefined;
-      /** Who has the lock, as far as the kernel and the line tell. */
+      /** The processes on the master that hold the lock for its owner, the run. */
       readonly holders: readonly (LockHolder & { readonly name: string })[];
       readonly link: HolderConnection | undefined;
     };
@@ -42,8 +42,8 @@ export function readLockFacts(stdout: string): LockFacts {
 }
 
 /**
- * A process that has the file open may only be trying for the lock. Which one holds it, the kernel says since 4.1 (RHEL 7 has an older
- * one); else the line in the file does, unless an earlier version of this program wrote it.
+ * A process that has the file open may only be trying for the lock. Kernels from 4.1 on name the holder; on RHEL 7 it
+ * is taken from the file's line, which earlier versions of this program wrote without it.
  */
 function holdersOf(stdout: string, named: LockHolder | undefined): (LockHolder & { name: string })[] {
   const open = linesWithKey(stdout, "open").flatMap((words) => {

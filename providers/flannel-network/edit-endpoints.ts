@@ -2,11 +2,11 @@
  * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. The file is on every
  * host of the cluster where flannel runs; openshift-ansible writes the first key, older releases read the second.
  */
-import { Refusal } from "../../text/refusal.ts";
-import { dropItems, effectiveAssignment } from "../../text/shell-assignments.ts";
-import { hostAndPort } from "../etcd/conf.ts";
-import { isAddressOf } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import { hostAndPort } from "../openshift/etcd/conf.ts";
+import { isAddressOf } from "../openshift/host/addresses.ts";
+import type { HostIdentity } from "../openshift/host/identity.ts";
+import { Refusal } from "../text/refusal.ts";
+import { dropItems, effectiveAssignment } from "../text/shell-assignments.ts";
 
 const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
 

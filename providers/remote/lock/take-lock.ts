@@ -6,10 +6,10 @@ import { ownCommand } from "../../text/own-command.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HeldCommand, RemoteHost } from "../host/host.ts";
-import { type Moment, currentMoment, waitSeconds, elapsedSince } from "../machine/clock.ts";
+import { type Moment, currentMoment, elapsedSince, waitSeconds } from "../machine/clock.ts";
 import { portAnswers } from "../machine/engine.ts";
 import { judgingMachine, thisLockOwner } from "../machine/process.ts";
-import { ownerLine, type LockOwner, readLockLine, ownerInWords } from "./owner.ts";
+import { type LockOwner, ownerInWords, ownerLine, readLockLine } from "./owner.ts";
 import { freedAfter, lockPath, takeLockScript } from "./script.ts";
 
 /** Seconds. */

@@ -21,7 +21,7 @@ import { isNews, lastWordsIn, lastWordsScript } from "./last-words.ts";
  */
 const restartSeconds = 390;
 
-/** `api`: where the configuration there says that the API listens. */
+/** `api` stands for the port in that master's master-config.yaml. */
 type ApiPort = number | "api";
 
 /** `/healthz/ready` of 3.11, `/readyz` of later ones; the body must say ok. */
@@ -40,7 +40,7 @@ export async function restartMaster(context: StepContext, step: Step<"restart-ma
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
-/** Never the only ready one: another master's API must answer before this one goes. */
+/** Never two APIs away: those of all other staying masters must be ready before this one restarts. */
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const others = stayingMasters(context.change).filter((name) => name !== node.name);
   if (others.length === 0) return;

@@ -76,7 +76,7 @@ function authorityCustodyNotes(world: World, change: Change, custody: Custody): 
   const isOnHost = holder.made === undefined && holder.archive === undefined;
   if (unanswered !== undefined && isOnHost && isStillNamed(unanswered, world, change, undefined))
     notes.push(
-      `${unanswered} cannot be asked: that ${what} on ${holder.host} (serial ${holder.serial}) is as new as what it had cannot be told`,
+      `${unanswered} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
     );
   return notes;
 }

@@ -42,7 +42,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }
     if (entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)) return [];
     return new Refusal(
       "api-port-wrong",
-      `${name}: its command is told servers at port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
+      `${name}: its command gets servers with port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
       { about: name },
     );
   });

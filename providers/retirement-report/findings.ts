@@ -139,7 +139,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
               outcome: { left: `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay` },
             },
           ];
-        const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: whoever tries it first waits`;
+        const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
         return [{ ...place, outcome: { left } }];
       }),
     ),

@@ -116,7 +116,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
   else
     lines.push(
-      `It could not be looked at (${record.seen ?? "no answer"}): whoever has its disks has to be taken for the owner of all of these:`,
+      `It could not be looked at (${record.seen ?? "no answer"}): assume that whoever has its disks has all of these:`,
     );
   if (kept.length === 0) return [...lines, "  none of those that are known"];
   lines.push(...grouped(kept));

@@ -224,7 +224,7 @@ describe("APIs and load balancers on port 443, the controllers on 8444 as ever",
     assert.deepEqual(messageFrom(443), []);
     assert.match(
       messageFrom(8443).join(),
-      /^f5: its command is told servers at port 8443, .* listen on 443: set `apiPort: 443`/,
+      /^f5: its command gets servers with port 8443, .* listen on 443: set `apiPort: 443`/,
     );
   });
 });

@@ -70,7 +70,7 @@ export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, settings }
   notes: settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
     if (!hasRole(stays, name, "master")) return [];
-    return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or nobody is asked when it leaves`;
+    return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
   }),
 });
 
@@ -115,7 +115,7 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
 export function replacementRemedy(name: string, { leaves }: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
   return (
-    `It is not retired in the place of the one before. Put \`${name}: { address: ${leaves[name]?.address ?? ""} }\` back below openshift-masters:masters and run \`pulumi up\`` +
+    `The replacement is not retired instead of the old master. Put \`${name}: { address: ${leaves[name]?.address ?? ""} }\` back below openshift-masters:masters and run \`pulumi up\`` +
     `${risks === "" ? "" : ` with ${risks} acknowledged`}; if it is to go, delete the line again then`
   );
 }

@@ -26,7 +26,7 @@ function whyForeign(name: string, facts: MasterFacts, { world, change, known }: 
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
   return isSwitchedOff(facts) || isKnownToCluster(name, world, change)
     ? undefined
-    : `at ${address} something is at work that the cluster does not know`;
+    : `the machine at ${address} runs services, and the cluster does not know it`;
 }
 
 /** As a retirement leaves it. */

@@ -84,7 +84,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
       refusals.push(new Refusal("leaving-unreachable", text, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, as a state that is older than that cannot know`,
+        `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
       );
   }
   return { refusals, notes };

@@ -50,7 +50,7 @@ describe("it was retired since", () => {
     assert.deepEqual([refusals, passing], [[], []]);
     assert.ok(
       notes.includes(
-        `${m3} leaves, cannot be reached (${m3}: Timed out while waiting for handshake), and nothing in the cluster names it any more: it was retired already, as a state that is older than that cannot know`,
+        `${m3} leaves, cannot be reached (${m3}: Timed out while waiting for handshake), and nothing in the cluster names it any more: it was retired already, after this state was written`,
       ),
       notes.join("\n"),
     );

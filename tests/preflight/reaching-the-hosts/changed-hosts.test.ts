@@ -205,7 +205,7 @@ describe("an acknowledgement of the last `up`", () => {
     const asked = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
     assert.match(
       inTexts(checkChangedHosts(reinstalled(3), asked, memory(known))).refusals.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) is another machine .* It is not retired in the place of the one before\. Put `master-3\S+: \{ address: 192\.168\.55\.21 \}` back .* with `machine-changed:master-3\.example\.com` acknowledged; if it is to go, delete the line again then$/,
+      /^master-3\S+ \(192\.168\.55\.21\) is another machine .* The replacement is not retired instead of the old master\. Put `master-3\S+: \{ address: 192\.168\.55\.21 \}` back .* with `machine-changed:master-3\.example\.com` acknowledged; if it is to go, delete the line again then$/,
     );
   });
   it("of a master that is declared anew is not asked for: what is remembered is of one that left", () => {
@@ -221,7 +221,7 @@ it("a risk of the removal of a master that stays is told: it would be accepted u
   assert.deepEqual(
     notes.filter((note) => note.includes("acknowledged, and")),
     [
-      `\`host-gone:${master(1)}\` is acknowledged, and ${master(1)} stays: take it out of acknowledge, or nobody is asked when it leaves`,
+      `\`host-gone:${master(1)}\` is acknowledged, and ${master(1)} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`,
     ],
   );
 });

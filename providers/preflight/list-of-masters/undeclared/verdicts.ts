@@ -136,7 +136,7 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
   return refused(
     "master-undeclared",
     `${undeclaredInWords(undeclared)} is not declared and is a master: in ${allPlacesInWords(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
-      `${advice}. A master that nobody declares is not begun with`,
+      `${advice}. A master is never retired only because nobody declared it`,
   );
 }
 

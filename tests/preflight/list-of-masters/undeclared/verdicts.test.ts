@@ -204,12 +204,12 @@ describe("what preview says", () => {
         "It leaves by this change, which does what is left",
     );
   });
-  it("of a whole one: the line to declare it by, and that it is not begun with", () => {
+  it("of a whole one: the line to declare it by, and that it is not retired", () => {
     const verdict = only(adopted([]));
     assert.equal(verdict.says, "refused");
     assert.match(
       verdict.text,
-      /^master-3\.example\.com \(192\.168\.55\.21\) is not declared and is a master: in etcd \(member ed4f0efd277d7599\), the Nodes, the kubernetes service, the pool of lb-0\.example\.com \(master3, line 26\), lb-1.*\. declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` below openshift-masters:masters, run `pulumi up`, and delete that line again if it is to go\. A master that nobody declares is not begun with$/,
+      /^master-3\.example\.com \(192\.168\.55\.21\) is not declared and is a master: in etcd \(member ed4f0efd277d7599\), the Nodes, the kubernetes service, the pool of lb-0\.example\.com \(master3, line 26\), lb-1.*\. declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` below openshift-masters:masters, run `pulumi up`, and delete that line again if it is to go\. A master is never retired only because nobody declared it$/,
     );
     assert.deepEqual(runUp(adopted([]), adoption()).refusals, [verdict.text], "said once, not by etcd's members too");
   });
@@ -230,7 +230,7 @@ describe("what preview says", () => {
   });
 });
 
-describe("a master that was forgotten is not begun with, however it is", () => {
+describe("a master that was forgotten is never retired, whatever its state", () => {
   const whole = after4([]).world;
   const refused = (world: World, sentence: RegExp, kept: UndeclaredFacts["kept"] = {}) => {
     const verdict = only(seenBy({ world, kept }));

@@ -8,7 +8,7 @@ import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
 import { type JournalLines, linesOfRuns, proveRecord } from "./recorded-lines.ts";
 
 export interface RecordSources {
-  /** Of the transcript, and of journals for runs that only those have. */
+  /** The transcript's lines, and the journals' for runs that only they have. */
   readonly lines: readonly string[];
   readonly runs: readonly RecordedRun[];
   /** Folder of the backups. */

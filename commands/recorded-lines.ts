@@ -18,7 +18,7 @@ const mostOfJournal = 4 * 2 ** 20;
 /** Hosts that are asked at the same time. */
 const atOnce = 20;
 
-/** Differences that are told one by one. */
+/** The most differences that are listed. */
 const mostDifferences = 10;
 
 /** The end of the file; a line that begins before it is left out. Without a file there are none. */

@@ -122,7 +122,7 @@ export const settingsSchema = z.strictObject({
     path: oneLine.optional(),
     host: hostName.optional(),
     address: address.optional(),
-    // host_vars of a retired host go to the folder retired-<run> there; false: they are only told
+    // moves the host_vars of a retired host to the folder retired-<run>; otherwise a note names them
     moveHostVars: z.boolean().default(false),
     // in a git work tree of this machine: the edit is committed, and nothing else
     commit: z.boolean().default(false),

@@ -11,7 +11,7 @@ export interface ArchiveEntry {
   readonly gid: number;
   /** Bytes of a file, holes included. */
   readonly size: number;
-  /** Of a file's content, hexadecimal; missing for files of more than 64 GiB with holes. */
+  /** A file's hash, hexadecimal; missing for sparse files of more than 64 GiB. */
   readonly sha256?: string;
   /** What a link points to. */
   readonly target?: string;

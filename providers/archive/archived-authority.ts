@@ -22,7 +22,7 @@ export interface AuthorityPlace extends AuthorityFacts {
 /** An archive of this machine that holds a certificate authority. */
 export interface ArchivedAuthority {
   readonly archive: string;
-  /** Of the plain archive, as its manifest says; hexadecimal. */
+  /** The plain archive's hash according to its manifest, hexadecimal. */
   readonly sha256: string;
   readonly bytes: number;
   /** ISO, UTC. */
@@ -65,7 +65,7 @@ const parentOf = (path: string): string => path.replace(/\/[^/]*$/, "");
 
 type Index = ReadonlyMap<string, ManifestEntry>;
 
-/** Of a file's content, also through hard links. Empty where the manifest has none. */
+/** A file's hash, following hard links; empty where the manifest has none. */
 function contentHash(index: Index, path: string, depth = 0): string {
   const entry = index.get(path);
   if (entry === undefined || depth > 4) return "";

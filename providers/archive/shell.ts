@@ -79,7 +79,7 @@ export interface SealOptions {
   readonly place: BackupPlace;
   /** Backups of this kind and host that stay, this one included. */
   readonly keep: number;
-  /** Of the names of finished backups; see `namePattern`. */
+  /** Matches the names of finished backups; see `namePattern`. */
   readonly pattern: string;
 }
 

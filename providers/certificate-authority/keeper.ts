@@ -178,7 +178,7 @@ function listedHosts({ inventory }: World, group: string, hosts: readonly string
 interface HoldingsFound {
   readonly order: readonly string[];
   readonly held: readonly Holding[];
-  /** Of hosts that leave, their archives included. */
+  /** The copies on leaving hosts and in their archives. */
   readonly leaving: readonly Holding[];
   readonly holder: Holding;
   /** The old serial is lost. A killed run may have begun a new one, which the other masters get too. */

@@ -7,7 +7,7 @@ import { Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
 import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "./world.ts";
 
-/** Runs a pure editor on a host's file; its refusal is told with host and path. */
+/** Runs a pure editor on a host's file, and puts host and path in front of its refusal. */
 function editOfHostFile(host: string, file: FileFacts, edit: (text: string) => string): FileReplacement | undefined {
   const after = refusedAt(`${host}: ${file.path}`, () => edit(file.text));
   return after === file.text ? undefined : { before: file, after };

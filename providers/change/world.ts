@@ -39,9 +39,9 @@ export interface World {
   readonly survey?: MemberSurvey | Unknown;
   /** What Ansible itself says of the inventory's planned edit; absent when nobody asked, or there is none. */
   readonly ansible?: AnsibleAnswer;
-  /** Of masters that nobody declares; absent when nobody asked, or there are none. */
+  /** Facts about undeclared masters; absent when nobody asked, or there are none. */
   readonly undeclared?: UndeclaredFacts;
-  /** Of the machine that runs pulumi. */
+  /** Facts about the machine that runs pulumi. */
   readonly local: LocalFacts;
 }
 
@@ -94,7 +94,7 @@ export const isAcceptedGone = (name: string, world: World, change: Change): bool
 export interface RememberedHost {
   /** From /etc/machine-id, hexadecimal; absent if it was never read. */
   readonly machine?: string;
-  /** Of its etcd member, hexadecimal; absent: it never had one. */
+  /** Its etcd member's id, hexadecimal; absent if it never had one. */
   readonly member?: string;
   /** When its Node was created, in seconds since the epoch; absent in states of the first releases. */
   readonly node?: string;

@@ -78,7 +78,7 @@ function chooseNextLeader(views: readonly MemberView[], preferred: string): stri
   return ids.includes(preferred) ? preferred : ids[0];
 }
 
-/** What etcdctl said; a lost answer is told, and who leads is asked again. */
+/** @returns etcdctl's output, or "no answer" if that was lost */
 async function requestLeaderMove(context: StepContext, host: string, to: string): Promise<string> {
   try {
     return await runEtcdctl(context, host, ["move-leader", to], "moving etcd's leadership");

@@ -64,7 +64,7 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
 interface CertificateEnd {
   readonly text: string;
   readonly host: string;
-  /** Of the certificate; empty where it is about several. */
+  /** The certificate's file; empty if the text is about several. */
   readonly path: string;
   /** Undefined: not known. */
   readonly days?: number;
@@ -85,7 +85,7 @@ const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
       );
 };
 
-/** Of a host that stays, each certificate that ends soon, or whose end is not known (`days` undefined). */
+/** A staying host's certificates that expire soon, or whose expiry is unknown. */
 function endingCertificates(
   name: string,
   facts: World["hosts"][string] | undefined,

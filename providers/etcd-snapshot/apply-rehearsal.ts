@@ -40,7 +40,7 @@ export interface RehearsalOptions {
   revision: string;
   /** Keys of the live cluster at that revision. */
   keys: number;
-  /** Of the cluster's etcd, `3.2.32`. */
+  /** The version of the cluster's etcd, `3.2.32`. */
   clusterVersion: string;
   say: (text: string) => void;
 }

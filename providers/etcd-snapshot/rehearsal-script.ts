@@ -10,7 +10,7 @@ import { Refusal } from "../text/refusal.ts";
 import { atScriptEnd } from "../text/signals.ts";
 
 export interface RehearsalScriptOptions extends RehearsalPrograms {
-  /** Of the snapshot. */
+  /** The snapshot's size. */
   readonly bytes: number;
   /** Hexadecimal. */
   readonly sha256: string;

@@ -45,7 +45,7 @@ export class Session {
   readonly #looks = new CachedLooks(this);
   #lock: Promise<Lock> | undefined;
   #encryption: Promise<Encryption | undefined> | undefined;
-  /** Of hosts whose lines were deleted. */
+  /** The SSH settings of hosts whose lines were deleted. */
   readonly #logIns: Record<string, LogInSettings> = {};
   #steps = 0;
 

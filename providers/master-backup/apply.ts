@@ -133,7 +133,7 @@ const deliveryOf = (
 
 interface TarListing {
   readonly entries: number;
-  /** Those that are no folders. */
+  /** Entries that are not folders. */
   readonly files: number;
   /** One JSON text an entry: a third of the memory that the objects would take. */
   readonly lines: readonly string[];

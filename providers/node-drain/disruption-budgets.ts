@@ -18,7 +18,7 @@ export interface Budget {
   readonly name: string;
   /** `status.disruptionsAllowed`: pods that may be evicted now. */
   readonly allowed: number;
-  /** Of its pods: healthy now, healthy at least, and all that there should be. */
+  /** How many of its pods are healthy, have to be healthy, and should exist. */
   readonly healthy: number;
   readonly desired: number;
   readonly expected: number;
@@ -32,7 +32,7 @@ export interface Budget {
 
 export interface PodLabels {
   readonly labels: Labels;
-  /** It has been told to end. */
+  /** The pod is terminating. */
   readonly ending: boolean;
 }
 

@@ -35,7 +35,7 @@ export const isCountedByJob = (pod: PodFacts, { jobs }: BudgetFacts): boolean =>
   pod.owner === "Job" &&
   jobs?.has(`${pod.namespace}/${pod.controller}`) === true;
 
-/** Those that select the pod; undefined when that cannot be told, since its labels were not seen. */
+/** The budgets that select the pod; undefined if its labels are unknown. */
 function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: BudgetFacts): readonly Budget[] | undefined {
   const near = budgets.filter(({ namespace }) => namespace === pod.namespace);
   const labelled = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
@@ -45,7 +45,7 @@ function budgetsForPod(node: string, pod: PodFacts, { budgets, pods }: BudgetFac
 /** A pod that moves. */
 export interface MovingPod {
   readonly pod: PodFacts;
-  /** Those that select it; undefined when that cannot be told, since its labels were not seen. */
+  /** The budgets that select it; undefined if its labels are unknown. */
   readonly budgets: readonly Budget[] | undefined;
   readonly ending: boolean;
 }

@@ -203,7 +203,7 @@ function rememberedServers(
 export interface NodeStanding {
   /** Load balancers without a line of this host; those of the kind `command` always count as such. */
   readonly out: readonly string[];
-  /** Those that could not be asked. */
+  /** Load balancers that could not be asked. */
   readonly unanswered: readonly string[];
   readonly unschedulable: boolean;
 }

@@ -167,7 +167,7 @@ export function etcdNow(world: World, change: Change): readonly ObservedMember[]
 const healthyOf = (members: readonly ObservedMember[]): string =>
   `${members.filter(({ healthy }) => healthy).length} of ${members.length}`;
 
-/** `master-0, master-1`, told apart from all hosts of the change. */
+/** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
 export const hostsInBrief = (names: readonly string[], { stays, leaves, settings }: Change): string =>
   shortNames([...new Set(names)], Object.keys({ ...stays, ...leaves, ...settings.loadBalancers })).join(", ");
 

@@ -2,7 +2,7 @@
 import { type Refusal, acknowledgeLine, missingRisks, refusalTexts } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
-/** Reasons that are told in full; with many hosts one cause may give hundreds. */
+/** The most reasons that are shown; with many hosts one cause may give hundreds. */
 const mostReasons = 12;
 
 /**

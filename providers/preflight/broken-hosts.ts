@@ -9,7 +9,7 @@ import { missingRisks, unlessRefused } from "../text/refusal.ts";
 /** By declared name. */
 export interface BrokenHosts {
   readonly silent: ReadonlySet<string>;
-  /** Whose member of etcd does not answer, or commits nothing; the silent ones included. */
+  /** Hosts whose member of etcd does not answer or commits nothing, the silent ones included. */
   readonly etcd: ReadonlySet<string>;
   /** Masters whose API is not ready; the silent ones included. */
   readonly api: ReadonlySet<string>;

@@ -155,7 +155,7 @@ interface LoneServer {
 }
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
-  // the only master cannot leave its pools at all, and that is told
+  // the only master cannot leave its pools at all; the check of the quorum notes that
   if (nobodyLeaves(change) || stayingMasters(change).length === 1 || change.settings.restart === "later") return [];
   return Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     if (!isReachable(facts)) return [];

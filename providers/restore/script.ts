@@ -86,7 +86,7 @@ export interface RestorePlace {
 }
 
 export interface PutBackOptions extends RestorePlace {
-  /** Those that are new or differ. */
+  /** The entries that are new or differ. */
   readonly changes: readonly FileDifference[];
   /** The archive that follows the list is gzipped. */
   readonly compressed: boolean;

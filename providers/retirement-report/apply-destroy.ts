@@ -108,7 +108,7 @@ const manifest = z.object({
 interface CandidateArchive {
   readonly archive: string;
   readonly takenAt: string;
-  /** Of the file here. */
+  /** The hash of the stored file, encrypted or not. */
   readonly sha256: string;
   readonly holds: readonly string[];
 }

@@ -7,7 +7,7 @@ import { quoteGlob } from "./find-credentials.ts";
 /** A regular file on the host. */
 export interface HashedFile {
   readonly path: string;
-  /** Of its content, hexadecimal. */
+  /** Its content's hash, hexadecimal. */
   readonly sha256: string;
 }
 

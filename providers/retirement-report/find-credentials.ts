@@ -10,7 +10,7 @@ export interface FoundCredential {
   readonly of: Credential;
   /** Files in it; undefined for a file. */
   readonly files?: number;
-  /** Of the certificate that goes with it, RFC 2253. */
+  /** The subject of its certificate, RFC 2253. */
   readonly subject?: string;
   /** ISO 8601. */
   readonly notAfter?: string;

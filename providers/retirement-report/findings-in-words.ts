@@ -26,7 +26,7 @@ export function unsearchedPlaces(world: World): string[] {
 /** The most sentences that are shown. */
 const mostNamed = 20;
 
-/** Those of one place on several hosts in one: `/etc/hosts:7 on master-0, master-1: delete the line …`. */
+/** One sentence for a place on all its hosts: `/etc/hosts:7 on master-0, master-1: delete the line …`. */
 export function findingsInWords(some: readonly Finding[], say: (outcome: FindingOutcome) => string): string[] {
   const groups = new Map<string, { what: string; on: string[]; say: string }>();
   for (const finding of some) {

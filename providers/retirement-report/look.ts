@@ -14,7 +14,7 @@ import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/
 /** Hosts that are asked at the same time: there may be hundreds of nodes. */
 const atOnce = 20;
 
-/** The World's part `leftovers`, when somebody leaves. Never throws: a host that cannot be asked is told as such. */
+/** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
 export async function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const looked = leavingPatterns(world, change);
   if (looked.length === 0) return {};

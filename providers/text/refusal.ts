@@ -26,7 +26,7 @@ export class Refusal extends Error {
     this.risks = risks;
   }
 
-  /** Several reasons told as one, which asks for the risks of all. */
+  /** Several reasons as one refusal, with the risks of all. */
   static ofAll(code: RefusalCode, reasons: readonly Refusal[], beginning = ""): Refusal {
     const risks = reasons.flatMap((reason) => reason.risks);
     return new Refusal(code, beginning + refusalTexts(reasons).join("; "), { risks });
@@ -67,7 +67,7 @@ export function unlessRefused<T>(work: () => T): T | undefined {
   }
 }
 
-/** What the work returns; a Refusal that it throws is told with its place in front. */
+/** Runs the work, and puts the place in front of a Refusal that it throws. */
 export function refusedAt<T>(place: string, work: () => T): T {
   try {
     return work();

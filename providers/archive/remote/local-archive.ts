@@ -129,7 +129,7 @@ function* inLines(content: object): Iterable<string> {
   yield "\n}\n";
 }
 
-/** Of a manifest, in bytes: a master has some ten thousand files. */
+/** Bytes; a master's manifest lists some ten thousand files. */
 const largestManifest = 256 * 1024 * 1024;
 
 /** The manifest's content; undefined when it is missing, no JSON, or too large. */

@@ -37,7 +37,7 @@ export interface ArrivedFile {
   readonly sha256: () => Promise<string>;
   /** Final name on this machine. */
   readonly archive: string;
-  /** Of the file here, where it is encrypted. */
+  /** Size and hash of the encrypted file, if it is encrypted. */
   readonly stored?: { readonly bytes: number; readonly sha256: string };
   /** The plain bytes of the file as it lies here. */
   readonly open: () => Promise<Readable>;

@@ -16,7 +16,7 @@ const abandonedAfter = 300;
 /** A lease as its holder wrote it last. */
 export interface Renewal {
   readonly holder: string;
-  /** By the holder's clock, as it stands there; empty where it is not told. */
+  /** The time as the holder wrote it, by its own clock; may be empty. */
   readonly renewed: string;
 }
 

@@ -52,7 +52,7 @@ export interface RemovalDecision {
   readonly order: string[];
   /** Why not, one per cause, all at once. */
   readonly reasons: Refusal[];
-  /** Of the members now, and of those that stay. */
+  /** How many members may fail, before and after all removals. */
   readonly tolerance: { readonly before: number; readonly after: number };
 }
 

@@ -14,7 +14,7 @@ export interface Bind {
   readonly line: number;
   /** As written, without brackets: an IP address, a name, `*`, `::`, or empty for any. */
   readonly address: string;
-  /** Of a range the first; undefined when it is not written as a number. */
+  /** The port, or the first of a range; undefined unless it is written as a number. */
   readonly port: number | undefined;
 }
 

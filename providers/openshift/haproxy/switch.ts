@@ -87,7 +87,7 @@ export const apiLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[]
 export const isApiLine = ({ port, clientPorts }: FileEntry, node: HostIdentity): boolean =>
   port === undefined ? clientPorts.length === 0 || clientPorts.includes(hostApiPort(node)) : port === hostApiPort(node);
 
-/** Those of them that are in service, or that we took out: what an administrator disabled stays disabled. */
+/** The host's API lines that are in service, or that we disabled; an administrator's `disabled` is left alone. */
 export const switchableLines = (config: HaproxyConfig, node: HostIdentity): FileEntry[] =>
   apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
@@ -124,7 +124,7 @@ export function servedAlone(config: HaproxyConfig, node: HostIdentity, leaving: 
   return [...new Set(lines.map(({ section }) => section))].filter((section) => !served.has(section));
 }
 
-/** Of these sections, those whose silence was accepted: the host is not taken out of them before it restarts. */
+/** The sections acknowledged by `lone-server`: the host stays in them during its restart. */
 export const acknowledgedSections = (
   facts: BalancerFacts,
   node: HostIdentity,

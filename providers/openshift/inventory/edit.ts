@@ -27,7 +27,7 @@ export interface InventoryEdit {
   readonly text: string;
   /** A leaving host was in it. */
   readonly dropped: boolean;
-  /** Those that were not first and are now. */
+  /** The hosts that were moved to the front of a group. */
   readonly moved: readonly FirstOfGroup[];
 }
 
@@ -37,7 +37,7 @@ export interface FileEdit extends InventoryEdit {
 
 /** An inventory that was edited. */
 export interface EditedInventories {
-  /** Of the files that change, in the order in which they are to be written. */
+  /** One edit for each file that changes, in the order of writing. */
   readonly edits: readonly FileEdit[];
   /** What all files say then. */
   readonly after: Inventories;

@@ -226,7 +226,7 @@ function mentionOf(text: string): NonNullable<InventoryFacts["named"]>[number][]
   return path === "" ? [] : [{ path, lines: lines.split(",").filter(Boolean).map(Number) }];
 }
 
-/** Of `hostVars`, those that Ansible takes for one of these hosts. */
+/** The paths in `host_vars` that belong to one of these hosts. */
 export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet<string>): string[] =>
   hostVars.filter((path) => {
     const name = path.slice(path.lastIndexOf("/") + 1);
@@ -267,7 +267,7 @@ const keptCopiesIn = (real: string, text: string): string[] =>
     .filter((path) => path.startsWith(real) && keptCopyEnding.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
-/** Of each file, so many kept copies are read when a declared master is missing. */
+/** So many kept copies of each file are read when a declared master is missing. */
 const mostCopiesRead = 3;
 
 /** Reads the newest kept copies of all files. */

@@ -31,7 +31,7 @@ look() { # n path
 }
 ${paths.map((path, at) => sh`look ${at} ${path}`).join("\n")}`);
 
-/** Of each path, in their order; undefined for one that is in no work tree. */
+/** The facts for each path, in order; undefined for a path outside any work tree. */
 export function readGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
   const parts = answerParts(stdout);
   return Array.from({ length: count }, (_, at) => {

@@ -42,7 +42,7 @@ export interface EtcdFacts {
   /** Version of the etcdctl there, which need not be etcd's own; empty: unknown. */
   readonly etcdctl: string;
   readonly members: readonly ListedMember[];
-  /** Of this host's own member. */
+  /** The status of this host's own member. */
   readonly status: EndpointStatus | undefined;
   readonly healthy: boolean;
   readonly detail: string;

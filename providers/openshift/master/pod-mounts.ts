@@ -50,6 +50,6 @@ function hostPaths(manifest: string): string[] {
   }
 }
 
-/** Those of `more` that no path of `paths` holds already. */
+/** The paths of `more` that lie outside all `paths`. */
 export const pathsBeyond = (paths: readonly string[], more: readonly string[]): string[] =>
   more.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));

@@ -30,7 +30,7 @@ import { undeclaredSightings } from "./undeclared/sightings.ts";
 
 export interface Departures {
   readonly leaves: HostAddresses;
-  /** Of these, the ones that the cluster knows no more, with where they are still named as masters. */
+  /** The leaving hosts that the cluster no longer knows, with the places that still name them as masters. */
   readonly named: Readonly<Record<string, readonly Foothold[]>>;
   /** Hosts that are touched no more: name → why, for people. */
   readonly over: Readonly<Record<string, string>>;

@@ -35,7 +35,7 @@ const faultsOnceSent = [
   "drop-link",
   "lose-answer",
 ] as const satisfies readonly FaultKind[];
-/** Those that can happen on this machine, to which there is no connection. */
+/** The faults that need no connection, and so can happen on this machine too. */
 export const faultsWithoutLink = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
 
 /** Only in a lab: elsewhere the variable is ignored. @throws Refusal for faults that are not understood */

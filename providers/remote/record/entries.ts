@@ -15,7 +15,7 @@ type CommandOutcome = "done" | "failed" | "not-done" | "unknown";
 export interface RunBegins {
   readonly kind: "run";
   readonly state: "begin";
-  /** Whose process it is; by `sudo`, and from which address, as far as the environment tells. */
+  /** The process's user; who called `sudo`, and from which address, follow if the environment has them. */
   readonly user: string;
   readonly sudo?: string;
   readonly from?: string;

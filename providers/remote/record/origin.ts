@@ -29,7 +29,7 @@ export function runOrigin(env: Readonly<Record<string, string | undefined>> = pr
   };
 }
 
-/** Of the checkout, or of the installed package, where the compiled files lie a folder deeper. */
+/** The root of the checkout, or of the installed package, whose compiled files lie a folder deeper. */
 const ownFolder = join(import.meta.dirname, "../../..", isCheckout ? "." : "..");
 
 /** The stacks' configuration does not count as a change of the program: every run has one there. */

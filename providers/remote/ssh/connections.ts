@@ -35,7 +35,7 @@ export class Connections {
   #guard: HostContext["guard"] | undefined;
   readonly #say: (text: string) => void;
 
-  /** @param say told, in one line, when a host's journal cannot be written */
+  /** @param say reports that a host's journal cannot be written */
   constructor(settings: SshSettings, say = (text: string): void => console.log(text)) {
     this.#settings = settings;
     this.#say = say;

@@ -17,7 +17,7 @@ export interface HostContext {
   readonly settings: SshSettings;
   /** The connection there is, or a new one. */
   readonly open: () => Promise<SshConnection>;
-  /** One that nobody else uses. */
+  /** A connection that nobody else uses. */
   readonly openAside: () => Promise<SshConnection>;
   /** May what was decided at that moment still be sent? Undefined = yes; else it is known when this resolves. */
   readonly guard: (decided: Moment) => Promise<void> | undefined;

@@ -17,7 +17,7 @@ export interface AdviceFacts {
   readonly api: ApiUrl;
   /** The node service there: `origin-node`, or `atomic-openshift-node`. */
   readonly unit: string;
-  /** Of a kubeconfig: the cluster whose server is named there. Absent where the file is not understood. */
+  /** For a kubeconfig: the cluster of its current context. Absent if the file is not understood. */
   readonly kubeconfig?: { readonly cluster: string; readonly isCurrent: boolean };
 }
 

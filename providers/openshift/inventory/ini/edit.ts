@@ -109,7 +109,7 @@ export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToF
   );
 }
 
-/** Those right above a host's line; those right below the header are the group's. */
+/** The comments right above a host's line; those right below the header belong to the group. */
 function commentsAbove(lines: readonly IniLine[], line: IniLine): IniLine[] {
   const end = line.number - 1;
   let start = end;

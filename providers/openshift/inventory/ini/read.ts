@@ -144,7 +144,7 @@ function readIniHost(body: string, line: number): IniHost {
   }
 }
 
-/** Those behind the host name. */
+/** The variables behind the host name. */
 function readHostVariables(words: readonly InventoryWord[]): Variables {
   const variables = new Map<string, VariableValue>();
   for (let n = 1; n < words.length; n += 1) {

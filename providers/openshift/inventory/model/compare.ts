@@ -7,7 +7,7 @@ import type { ResolvedGroup, ResolvedHost, ResolvedInventory } from "./resolve.t
 export interface IntendedChange {
   /** The names that leave. */
   readonly leaving: ReadonlySet<string>;
-  /** Those that move to the front of a group: their order is not compared. */
+  /** The names that move to the front of a group; their order is not compared. */
   readonly moved?: ReadonlySet<string>;
 }
 

@@ -203,7 +203,7 @@ function readRestoredText(text: string): YamlInventory {
 /** A line with the keys above it, which is enough to find it in another version of the file. */
 export interface PlacedLine {
   readonly body: string;
-  /** Of a blank line, -1. */
+  /** A blank line has -1. */
   readonly indent: number;
   /** Keys of the mappings that it is in, outermost first, with NUL between. */
   readonly path: string;

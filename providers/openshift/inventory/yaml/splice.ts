@@ -7,7 +7,7 @@ export interface Splice {
   readonly text: string;
 }
 
-/** Of two at the same offset, an insertion goes in front of a removal. */
+/** At the same offset, an insertion goes in front of a removal. */
 export const applySplices = (text: string, splices: readonly Splice[]): string =>
   splices
     .toSorted((a, b) => b.from - a.from || b.to - a.to)

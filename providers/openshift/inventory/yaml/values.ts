@@ -44,7 +44,7 @@ export function pairsOfMapping(document: Document, map: YAMLMap, path: readonly 
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
-/** Of several mappings the first wins, and stands last. */
+/** The pairs that `<<` brings. The first of several mappings wins, so it is put last. */
 function mergedOf(document: Document, value: unknown, path: readonly YAMLMap[]): MappingPair[] {
   const target = resolveAlias(document, value);
   if (isMap(target)) return pairsOfMapping(document, target, path);

@@ -50,7 +50,7 @@ export const isAtWork = (undeclared: UndeclaredHost): boolean => isSeenIn(undecl
 
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
-/** Those that can be looked at: a master with a name and one address. */
+/** The undeclared masters that can be looked at: those with a name and one address. */
 export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, withRole(change.stays, "master"))

@@ -66,6 +66,7 @@ export default defineConfig(
       "@typescript-eslint/no-unnecessary-condition": ["error", { allowConstantLoopConditions: true }],
       "@typescript-eslint/switch-exhaustiveness-check": "error",
       "no-control-regex": "off",
+      "id-denylist": ["error", "o", "one", "so"],
     },
   },
   {

@@ -148,3 +148,26 @@ test("a name in two places would be found", () => {
 test("an exported name is declared in one file", () => {
   assert.deepEqual(severalPlaces([...sources].flatMap(([file, source]) => declaredIn(file, source))), []);
 });
+
+test("every source file that a comment names is there", () => {
+  const named = [...sources].flatMap(([file, { text }]) =>
+    (text.match(/^\s*(?:\/\*\*|\*|\/\/) .*/gm) ?? [])
+      .flatMap((comment) => comment.match(/\w[\w./-]*\w\.(?:ts|mjs)\b/g) ?? [])
+      .map((name) => ({ file, name })),
+  );
+  assert.ok(named.length > 10, "names are not found");
+  assert.deepEqual(
+    named.filter(({ name }) => !sourceFiles.some((path) => `/${path}`.endsWith(`/${name}`))),
+    [],
+  );
+});
+
+test("each section of the refusals has a file or folder of its name in Preflight", () => {
+  const headings = [...readFileSync(join(root, "docs/refusals.md"), "utf8").matchAll(/^## (?:The )?(.+)$/gm)];
+  const names = headings.map(([, title = ""]) => title.toLowerCase().replaceAll(" ", "-"));
+  assert.ok(names.length > 5, "sections are not found");
+  assert.deepEqual(
+    names.filter((name) => globSync(`providers/preflight/${name}{.ts,/*.ts}`, { cwd: root }).length === 0),
+    [],
+  );
+});

@@ -1,6 +1,7 @@
 /**
- * `npm run bench`: a master's backup beside `ssh host tar … > file`, on the same trees, through a real sshd on this machine. The backup does more: it is hashed on both
- * sides, kept on the host as well, listed with a hash for every file, and synced to both disks. Prints MB/s, their ratio (at least 0.6 is wanted) and the memory.
+ * `npm run bench`: a master's backup beside `ssh host tar … > file`, on the same trees, through a real sshd on this
+ * machine. The backup does more: it is hashed on both sides, kept on the host as well, listed with a hash for every
+ * file, and synced to both disks. Prints MB/s, their ratio (at least 0.6 is wanted) and the memory.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";

@@ -1,6 +1,7 @@
 /**
- * What a good administrator's own script does to retire the last master: the vendor's steps in their order, backups and balancers beside each other, the APIs one by one, each
- * waited for until it is ready. It checks what he would: the balancer's file, the list of members, readiness. It ends at the first command that fails.
+ * What a good administrator's own script does to retire the last master: the vendor's steps in their order, backups and
+ * balancers beside each other, the APIs one by one, each waited for until it is ready. It checks what he would: the
+ * balancer's file, the list of members, readiness. It ends at the first command that fails.
  */
 import { everyHost, qualifiedName } from "../lab/cluster.ts";
 import { apiProcessScript } from "../tests/lab/control-plane.ts";

@@ -1,7 +1,9 @@
 /**
- * `npm run bench:decommission [-- <pairs> [<masters>] [--data <MB>] [--programs <folder>]]`, as root on a machine that can start the lab: the last of four masters is retired by
- * `pulumi up` and by an administrator's own script (by-hand.ts), in turn, each on a new lab with the same clients beside it and, with `--data`, that much in etcd;
- * `--programs` as for `lab up`. Prints each step's seconds, the failed requests, our memory, and the floor: the starts of the APIs that stay, which may not overlap. Wanted: no request of ours lost.
+ * `npm run bench:decommission [-- <pairs> [<masters>] [--data <MB>] [--programs <folder>]]`, as root on a machine that
+ * can start the lab: the last of four masters is retired by `pulumi up` and by an administrator's own script
+ * (by-hand.ts), in turn, each on a new lab with the same clients beside it and, with `--data`, that much in etcd;
+ * `--programs` as for `lab up`. Prints each step's seconds, the failed requests, our memory, and the floor: the starts
+ * of the APIs that stay, which may not overlap. Wanted: no request of ours lost.
  */
 import { randomBytes } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";

@@ -1,8 +1,9 @@
 /**
- * `npm run bench:flannel [hosts]`: the endpoints of flannel on 200 hosts, as root on Linux. Real: FlannelNetwork's check and update with their looks before and after, one SSH
- * connection to an address of its own for each host, the file replaced, every script. Played: one sshd has all the addresses, each session sees an /etc of its host
- * (a mount namespace), and systemctl is a script whose restart takes 0.2 to 1.0 s;
- * no docker is tied to it. Wanted: at most 1.5 times what the chains need if nothing is ever idle.
+ * `npm run bench:flannel [hosts]`: the endpoints of flannel on 200 hosts, as root on Linux. Real: FlannelNetwork's
+ * check and update with their looks before and after, one SSH connection to an address of its own for each host, the
+ * file replaced, every script. Played: one sshd has all the addresses, each session sees an /etc of its host (a mount
+ * namespace), and systemctl is a script whose restart takes 0.2 to 1.0 s; no docker is tied to it. Wanted: at most 1.5
+ * times what the chains need if nothing is ever idle.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

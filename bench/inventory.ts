@@ -1,6 +1,7 @@
 /**
- * `npm run bench:inventory`: an inventory of 5,000 hosts edited, proved, and read by Ansible itself: its library's parsing alone, and `ansible-inventory --list` as a
- * whole. Prints milliseconds, the best of several runs; under 100 ms is wanted for the edit of INI; of YAML the parser alone takes more.
+ * `npm run bench:inventory`: an inventory of 5,000 hosts edited, proved, and read by Ansible itself: its library's
+ * parsing alone, and `ansible-inventory --list` as a whole. Prints milliseconds, the best of several runs; under 100 ms
+ * is wanted for the edit of INI; of YAML the parser alone takes more.
  */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

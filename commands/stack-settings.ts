@@ -59,8 +59,8 @@ export function readStackConfig(file: string): Record<string, unknown> {
 }
 
 /**
- * Checks it. A passphrase of the key is a secret that only the engine can open: it is taken from the environment instead. So are
- * the values for the commands of a load balancer; nothing here runs those, and they are left out.
+ * Checks it. A passphrase of the key is a secret that only the engine can open: it is taken from the environment
+ * instead. So are the values for the commands of a load balancer; nothing here runs those, and they are left out.
  * @throws Refusal with one line for each thing that is wrong
  */
 export function settingsFromConfig(

@@ -1,6 +1,6 @@
 /**
- * The masters in the pool of a load balancer that the administrator's own commands set (`kind: command`).
- * create and update run `set`, then `verify`; there is no delete, and no `triggers`: they would replace it, which deletes.
+ * The masters in the pool of a load balancer that the administrator's own commands set (`kind: command`). create and
+ * update run `set`, then `verify`; there is no delete, and no `triggers`: they would replace it, which deletes.
  */
 import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";

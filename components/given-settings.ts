@@ -3,13 +3,17 @@ import * as pulumi from "@pulumi/pulumi";
 import { type GivenSettings, settingKeys } from "../providers/settings.ts";
 
 /**
- * The keys of docs/configure.md, with the same names and defaults. A key that is given takes the place of the stack's `openshift-masters:<key>`; for one that is not, the stack's counts.
- * Secrets belong into the stack's configuration: a program lies in a repository.
+ * The keys of docs/configure.md, with the same names and defaults. A key that is given takes the place of the stack's
+ * `openshift-masters:<key>`; for one that is not, the stack's counts. Secrets belong into the stack's configuration: a
+ * program lies in a repository.
  */
 export interface ControlPlaneSettings {
   /** Name → where it is reached. One line fewer retires that master. */
   readonly masters?: GivenSettings["masters"];
-  /** Name → a haproxy that is edited over SSH, or, with `kind: "command"`, your own commands for any other load balancer. */
+  /**
+   * Name → a haproxy that is edited over SSH, or, with `kind: "command"`, your own commands for any other load
+   * balancer.
+   */
   readonly loadBalancers?: GivenSettings["loadBalancers"];
   /** Name → where it is reached: nodes with flannel, which asks the masters' etcd. */
   readonly nodes?: GivenSettings["nodes"];

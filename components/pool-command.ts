@@ -14,9 +14,10 @@ export const poolCommand = (name: string, { set, verify }: Pick<CommandSettings,
   ].join("\n");
 
 /**
- * After Ctrl-C, or at the deadline, the plugin kills this shell and nothing that it has started, and waits for that all the same. So what
- * `run` starts is watched, and ended when this shell is gone. The subshell outlives it: there is no moment at which a command runs unwatched.
- * A process is stopped before its children are listed: it could start another one meanwhile. (`D`: it waits for a child that it has started.)
+ * After Ctrl-C, or at the deadline, the plugin kills this shell and nothing that it has started, and waits for that all
+ * the same. So what `run` starts is watched, and ended when this shell is gone. The subshell outlives it: there is no
+ * moment at which a command runs unwatched. A process is stopped before its children are listed: it could start another
+ * one meanwhile. (`D`: it waits for a child that it has started.)
  */
 const endedWithUs = `
 end() {
@@ -39,7 +40,8 @@ run() (
 )`.trimStart();
 
 /**
- * What both commands find in their environment besides the administrator's own variables: the whole pool that is wanted, never a difference.
+ * What both commands find in their environment besides the administrator's own variables: the whole pool that is
+ * wanted, never a difference.
  * @param servers host name → `address:port` of its API
  */
 export const poolEnvironment = (

@@ -4,7 +4,10 @@ import { retirementReport } from "../providers/retirement-report/resource.ts";
 import type { Settings } from "../providers/settings.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Proves that the cluster goes on as before, and tells who still names a host that left and which credentials are on it. */
+/**
+ * Proves that the cluster goes on as before, and tells who still names a host that left and which credentials are on
+ * it.
+ */
 export class RetirementReport extends ChainResource {
   /** For each host that left. */
   declare readonly report: pulumi.Output<Record<string, RetirementRecord>>;

@@ -1,4 +1,7 @@
-/** What the lab and its demo are made of, made once a machine: packages, the hosts' file system, the pod image, keys, Kubernetes and the Pulumi CLI. */
+/**
+ * What the lab and its demo are made of, made once a machine: packages, the hosts' file system, the pod image, keys,
+ * Kubernetes and the Pulumi CLI.
+ */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -72,9 +75,9 @@ const systemTasks: readonly BuildTask[] = [
 ];
 
 /**
- * Makes whatever this machine has not got yet, before anything is started. The packages and the file system wait for the
- * network and the disk, compilers for the processors: they go beside each other. Throws `MissingRequirement` with one sentence when
- * it cannot be done here.
+ * Makes whatever this machine has not got yet, before anything is started. The packages and the file system wait for
+ * the network and the disk, compilers for the processors: they go beside each other. Throws `MissingRequirement` with
+ * one sentence when it cannot be done here.
  * @param etcd which the hosts are to run
  * @param then what needs no more than the hosts' own parts: done while the Pulumi CLI may still be compiled
  * @returns the etcd that they run
@@ -123,7 +126,11 @@ async function makeInTurn(tasks: readonly BuildTask[]): Promise<void> {
     );
 }
 
-/** netavark calls iptables; crun does not run system containers on every machine, runc does; the tests of the SSH layer start an sshd; a snapshot's restore is rehearsed with etcd, what is edited is shown to haproxy and to Ansible, and the scripts for hosts to shellcheck. */
+/**
+ * netavark calls iptables; crun does not run system containers on every machine, runc does; the tests of the SSH layer
+ * start an sshd; a snapshot's restore is rehearsed with etcd, what is edited is shown to haproxy and to Ansible, and
+ * the scripts for hosts to shellcheck.
+ */
 const debianPackages = {
   podman: "podman",
   runc: "runc",

@@ -1,4 +1,7 @@
-/** Old etcds: 3.2.32, which OpenShift 3.11 ships, and 3.3.25 from their Go modules, by the go.mod and go.sum in `modules/`; 3.2.21 ready made. */
+/**
+ * Old etcds: 3.2.32, which OpenShift 3.11 ships, and 3.3.25 from their Go modules, by the go.mod and go.sum in
+ * `modules/`; 3.2.21 ready made.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { condaTool, installFromConda } from "../tools/conda.ts";
@@ -30,7 +33,10 @@ const folderOf = (version: OldEtcd): string => join(cacheFolder(), `etcd-${versi
 export const hasOldEtcd = (version: OldEtcd): boolean =>
   condaEtcd.programs.every((name) => existsSync(join(folderOf(version), name)));
 
-/** The folder with the programs of that version, made now if one is missing. @throws as `goBuild` and `installFromConda` do */
+/**
+ * The folder with the programs of that version, made now if one is missing. @throws as `goBuild` and `installFromConda`
+ * do
+ */
 export async function oldEtcd(
   version: OldEtcd,
   names: readonly (keyof typeof etcdPackages)[] = ["etcd", "etcdctl"],

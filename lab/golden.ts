@@ -1,4 +1,7 @@
-/** The first state of the cluster, made once: booted from nothing, filled with a little life, stopped, and its etcd data kept. */
+/**
+ * The first state of the cluster, made once: booted from nothing, filled with a little life, stopped, and its etcd data
+ * kept.
+ */
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -10,7 +13,10 @@ import { containerName, podman, removeHosts, saveEtcd, startHosts, writeTrees } 
 import { type Programs, programsKey } from "./programs.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
 
-/** Pods that a drain must move, and some of a DaemonSet. Without an empty selector of its own, 3.11 keeps a namespace's pods off the masters. */
+/**
+ * Pods that a drain must move, and some of a DaemonSet. Without an empty selector of its own, 3.11 keeps a namespace's
+ * pods off the masters.
+ */
 const lifeManifest = `
 apiVersion: v1
 kind: Namespace
@@ -143,7 +149,8 @@ async function fillCluster(
       containerName(first),
       manifest,
     ]);
-  // pods are let in when the controllers have made the namespace's service account, for which those of 3.11 take more than a minute
+  // pods are let in when the controllers have made the namespace's service account, for which those of 3.11 take more
+  // than a minute
   await apply().catch(async () => {
     await untilTrue(
       "the namespace demo has its service account",

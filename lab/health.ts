@@ -78,7 +78,9 @@ export async function lookAtLab(hosts: LabHosts, shape: readonly Shape[]): Promi
 export const isHealthy = (h: LabHealth): boolean =>
   [h.apis, h.endpoints].every((n) => n === h.masters) && h.etcds === h.members && h.balancers === 2;
 
-/** Polls until every member, API, address and load balancer is there; throws what was missing after `deadline` seconds. */
+/**
+ * Polls until every member, API, address and load balancer is there; throws what was missing after `deadline` seconds.
+ */
 export async function waitHealthy(hosts: LabHosts, shape: readonly Shape[] = [], deadline = 240): Promise<void> {
   const end = Date.now() + deadline * 1000;
   for (;;) {

@@ -79,7 +79,10 @@ export async function startHosts(
   raiseCpuShares();
 }
 
-/** Podman keeps all containers in one control group, which is served like one session of a user; beside other work the lab needs more. */
+/**
+ * Podman keeps all containers in one control group, which is served like one session of a user; beside other work the
+ * lab needs more.
+ */
 function raiseCpuShares(): void {
   const shares = "/sys/fs/cgroup/cpu/libpod_parent/cpu.shares";
   if (existsSync(shares)) writeFileSync(shares, "2048");

@@ -100,7 +100,9 @@ const condaPackages: readonly CondaPackage[] = [
   },
 ].map((pinned) => ({ ...pinned, version: "1.24.3", build: "h889fc20_0" }));
 
-/** Upstream with its staging modules, by the go.mod and go.sum in `modules/`: the versions that were proved to build. */
+/**
+ * Upstream with its staging modules, by the go.mod and go.sum in `modules/`: the versions that were proved to build.
+ */
 function fromSource(): Promise<string> {
   const stamp = ["k8s.io/component-base/version", "k8s.io/client-go/pkg/version"].flatMap((path) =>
     [`gitVersion=v${version}`, "gitMajor=1", "gitMinor=24"].map((value) => `-X ${path}.${value}`),

@@ -1,4 +1,7 @@
-/** `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | status | ssh <host> [command…] | env` */
+/**
+ * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS]
+ * | down | reset | etcdctl32 | status | ssh <host> [command…] | env`
+ */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -54,7 +57,10 @@ const kindOf = (options: LabOptions): LabKind => {
   return { grace, shape, programs: programsOf(options) };
 };
 
-/** Makes the first state of such a lab, which `reset` then finds; no host runs afterwards. Everything must have been built. */
+/**
+ * Makes the first state of such a lab, which `reset` then finds; no host runs afterwards. Everything must have been
+ * built.
+ */
 export async function prepareLab(options: LabOptions): Promise<void> {
   const [hosts, kind] = [labHosts(options.masters, options.shape), kindOf(options)];
   if (!existsSync(firstStateFolder(hosts, kind))) await useLab(() => makeFirstState(hosts, kind));
@@ -99,7 +105,10 @@ export async function labEnvironment(): Promise<Record<string, string>> {
   };
 }
 
-/** From now on these masters have the etcdctl of OpenShift 3.11: what 3.2 lacks cannot be used. Their etcd stays what it is. */
+/**
+ * From now on these masters have the etcdctl of OpenShift 3.11: what 3.2 lacks cannot be used. Their etcd stays what it
+ * is.
+ */
 async function giveEtcdctl32(masters: readonly string[]): Promise<void> {
   const program = join(await oldEtcd("3.2.32"), "etcdctl");
   await Promise.all(masters.map((host) => podman("cp", program, `${containerName(host)}:/usr/bin/etcdctl`)));

@@ -1,6 +1,7 @@
 /**
- * Clients of the API, all the time, through each load balancer and from several source addresses: new TLS connections, requests on connections that stay open,
- * reads of what is in etcd, and watches that never end by themselves. What failed is counted; a connection that the API itself ended is counted apart, and its client must get on at once.
+ * Clients of the API, all the time, through each load balancer and from several source addresses: new TLS connections,
+ * requests on connections that stay open, reads of what is in etcd, and watches that never end by themselves. What
+ * failed is counted; a connection that the API itself ended is counted apart, and its client must get on at once.
  */
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
@@ -11,7 +12,10 @@ import { messageOf } from "../providers/text/refusal.ts";
 import { runCommand } from "../tools/needs.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
 
-/** Addresses of the lab's network that the machine takes for the time of the load; `balance source` sends them different ways. */
+/**
+ * Addresses of the lab's network that the machine takes for the time of the load; `balance source` sends them different
+ * ways.
+ */
 const sourceAddresses = ["192.168.55.101", "192.168.55.102", "192.168.55.103", "192.168.55.104", "192.168.55.105"];
 
 /** Requests that may be under way at the same time. */
@@ -24,7 +28,10 @@ export interface LoadResult {
   readonly connections: number;
   readonly perSecond: number;
   readonly failed: readonly string[];
-  /** Milliseconds from having a connection to the answer: until then a request waits for its own client, which may be busy on its kept one. */
+  /**
+   * Milliseconds from having a connection to the answer: until then a request waits for its own client, which may be
+   * busy on its kept one.
+   */
   readonly slowest: number;
   /** Those among them that the API answers from etcd, which may let them wait while its leader changes. */
   readonly reads: { readonly requests: number; readonly slowest: number };
@@ -43,7 +50,10 @@ export interface LoadRates {
   readonly fresh?: number;
   /** Milliseconds between two requests on the kept connection of a source to a load balancer; 0: none. */
   readonly kept?: number;
-  /** Milliseconds between two reads from etcd of one source through one load balancer, each on a connection of its own; 0: none. */
+  /**
+   * Milliseconds between two reads from etcd of one source through one load balancer, each on a connection of its own;
+   * 0: none.
+   */
   readonly reads?: number;
   /** A watch of each source through each load balancer. */
   readonly watches?: boolean;
@@ -71,8 +81,8 @@ export async function startLoad(
   await ip("add");
   const clients = new LoadClients();
   const pairs = balancers.flatMap((balancer) => sourceAddresses.map((source) => ({ balancer, source })));
-  // a timer that comes late makes up for it: the rate is the clock's. But a machine that is too busy is not buried under what it owes:
-  // what is measured is the cluster, and the rate tells
+  // a timer that comes late makes up for it: the rate is the clock's. But a machine that is too busy is not buried
+  // under what it owes: what is measured is the cluster, and the rate tells
   const every = (milliseconds: number, ask: () => void) => {
     if (milliseconds === 0) return [];
     const begun = Date.now();
@@ -135,7 +145,10 @@ class LoadClients {
   readonly #tls = { ca: file("ca.crt"), servername: "kubernetes" };
   readonly #admin = { cert: file("admin.crt"), key: file("admin.key") };
   readonly #pending = new Set<Promise<void>>();
-  /** Connections on which a request was answered. An agent's own `reusedSocket` does not tell of requests that waited in its queue. */
+  /**
+   * Connections on which a request was answered. An agent's own `reusedSocket` does not tell of requests that waited in
+   * its queue.
+   */
   readonly #kept = new WeakSet<Socket>();
   readonly #watching = new Set<() => void>();
   #ending = false;
@@ -255,7 +268,10 @@ class LoadClients {
 /** The kept connection was closed before anything of an answer came, or with the word that the API is ending. */
 class ConnectionEnded extends Error {}
 
-/** An API that ends answers what still comes on open connections with 503 and Retry-After; every client of Kubernetes asks again then. */
+/**
+ * An API that ends answers what still comes on open connections with 503 and Retry-After; every client of Kubernetes
+ * asks again then.
+ */
 const isShuttingDown = (answer: IncomingMessage): boolean =>
   answer.statusCode === 503 && answer.headers["retry-after"] !== undefined;
 

@@ -1,4 +1,7 @@
-/** A throw-away etcd cluster of real programs on loopback ports, with certificates: three members, and a fourth when it is asked for. */
+/**
+ * A throw-away etcd cluster of real programs on loopback ports, with certificates: three members, and a fourth when it
+ * is asked for.
+ */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
@@ -7,7 +10,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/needs.ts";
 
-/** What a command gave: the two streams apart, and as they came together (`2>&1`) when it was run once more, if it could be. */
+/**
+ * What a command gave: the two streams apart, and as they came together (`2>&1`) when it was run once more, if it could
+ * be.
+ */
 export interface EtcdctlRecording {
   readonly command: string;
   readonly code: number | null;
@@ -107,7 +113,10 @@ export class LoopbackEtcd {
     }
   }
 
-  /** Runs etcdctl with the options the program gives it on a host. @param again the words of the second run; none: no second run */
+  /**
+   * Runs etcdctl with the options the program gives it on a host. @param again the words of the second run; none: no
+   * second run
+   */
   record(api: 2 | 3, args: readonly string[], at: readonly MemberName[], again?: readonly string[]): EtcdctlRecording {
     const { code, stdout, stderr } = this.#ctl(api, args, at, false);
     const command = `ETCDCTL_API=${api} etcdctl --endpoints ${at.map(this.client).join(",")} ${args.join(" ")}`;

@@ -1,6 +1,7 @@
 /**
- * `node lab/record-etcd.ts VERSION [FOLDER]`: what etcdctl of a version answers, into tests/fixtures/etcdctl/recorded/VERSION.json.
- * Without a folder of its `etcd` and `etcdctl` they are built. Takes some minutes.
+ * `node lab/record-etcd.ts VERSION [FOLDER]`: what etcdctl of a version answers, into
+ * tests/fixtures/etcdctl/recorded/VERSION.json. Without a folder of its `etcd` and `etcdctl` they are built. Takes some
+ * minutes.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

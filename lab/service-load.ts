@@ -1,6 +1,7 @@
 /**
- * Clients of the API inside the cluster: new connections to the addresses of the `kubernetes` service, one as likely as another, as a node's proxy sends its pods there.
- * Such a client is refused while the service names an API that does not answer.
+ * Clients of the API inside the cluster: new connections to the addresses of the `kubernetes` service, one as likely as
+ * another, as a node's proxy sends its pods there. Such a client is refused while the service names an API that does
+ * not answer.
  */
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";

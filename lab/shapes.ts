@@ -1,4 +1,6 @@
-/** How real clusters differ from the stock one: each shape changes what `hosts.sh` writes, and any of them go together. */
+/**
+ * How real clusters differ from the stock one: each shape changes what `hosts.sh` writes, and any of them go together.
+ */
 import { Failed } from "../tools/needs.ts";
 
 export const labShapes = [

@@ -1,4 +1,6 @@
-/** The stack `lab`: its configuration, key, known_hosts, inventory and state, in a git-ignored folder of the checkout. */
+/**
+ * The stack `lab`: its configuration, key, known_hosts, inventory and state, in a git-ignored folder of the checkout.
+ */
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Shape } from "./shapes.ts";

@@ -1,6 +1,6 @@
 /**
- * Clients that write to etcd all the time, each through one member after the other: a key is written until some member has acknowledged it. Whether what was
- * acknowledged is still there is read back at the end.
+ * Clients that write to etcd all the time, each through one member after the other: a key is written until some member
+ * has acknowledged it. Whether what was acknowledged is still there is read back at the end.
  */
 import type { ClientHttp2Session } from "node:http2";
 import { connectToEtcd, putKey, readKeys } from "./etcd-grpc.ts";

@@ -197,7 +197,8 @@ export const settingKeys = Object.keys(settingsSchema.shape) as readonly (keyof 
 
 /**
  * Reads and checks the stack's configuration.
- * @param get the text of a key below `openshift-masters:`, JSON as the engine hands it over; undefined or empty: not set
+ * @param get the text of a key below `openshift-masters:`, JSON as the engine hands it over; undefined or empty: not
+ *   set
  * @throws Refusal with one line for each thing that is wrong
  */
 export const settingsFrom = (get: (key: string) => string | undefined): Settings =>

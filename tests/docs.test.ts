@@ -1,4 +1,7 @@
-/** The manual against the program: what it links to, and the scripts, configuration keys, risks and words of refusals that it names, are there. */
+/**
+ * The manual against the program: what it links to, and the scripts, configuration keys, risks and words of refusals
+ * that it names, are there.
+ */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,4 +1,7 @@
-/** The text in the state that gives the engine's dynamic provider our program: from a checkout, from an installed package, and from neither. */
+/**
+ * The text in the state that gives the engine's dynamic provider our program: from a checkout, from an installed
+ * package, and from neither.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +13,10 @@ import { shim } from "../providers/dynamic.ts";
 const shimFolder = mkdtempSync(join(tmpdir(), "shim-"));
 after(() => rmSync(shimFolder, { recursive: true, force: true }));
 
-/** Loads it as Pulumi's provider does, prints what came of it, and goes on printing once its reader has gone: then it tells how often that failed. */
+/**
+ * Loads it as Pulumi's provider does, prints what came of it, and goes on printing once its reader has gone: then it
+ * tells how often that failed.
+ */
 const provider = (type: string): string => `
   const Module = require("module");
   let failures = 0;

@@ -1,5 +1,6 @@
 /**
- * What a killed pulumi leaves behind costs nothing: the real engine, and in place of our package one that never ends what it is asked for and prints all the time, or none at all.
+ * What a killed pulumi leaves behind costs nothing: the real engine, and in place of our package one that never ends
+ * what it is asked for and prints all the time, or none at all.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";

@@ -55,7 +55,9 @@ export async function runTogether(...works: readonly (() => Promise<unknown>)[])
   if (failures.length > 0) throw failures[0];
 }
 
-/** Runs a command to its end, with no stdin, and returns what it printed to stdout; throws `Failed` unless it exits 0. */
+/**
+ * Runs a command to its end, with no stdin, and returns what it printed to stdout; throws `Failed` unless it exits 0.
+ */
 export async function runCommand(
   command: string,
   args: readonly string[],

@@ -29,8 +29,8 @@ const usualLimits = (): NetworkLimits =>
   hasGo() ? { answer: 6, window: 10, bytes: 5 * 2 ** 20 } : { answer: 30, window: 60, bytes: 1 };
 
 /**
- * The files are in `folder`: fetched once a machine, by one process at a time, each renamed into place when all are whole.
- * Throws `Failed` when the release cannot be had.
+ * The files are in `folder`: fetched once a machine, by one process at a time, each renamed into place when all are
+ * whole. Throws `Failed` when the release cannot be had.
  */
 export async function downloadRelease(
   release: ReleaseArchive,

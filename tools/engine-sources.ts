@@ -67,9 +67,9 @@ export async function downloadEngine(): Promise<string> {
 }
 
 /**
- * Two module graphs: 3.68.0 is the last release with the Node language host in the SDK's own module, which the engine of
- * today does not share; it speaks an older protocol of which only policy packs are missed. What both need of others has
- * the same version in both, so that it is compiled once.
+ * Two module graphs: 3.68.0 is the last release with the Node language host in the SDK's own module, which the engine
+ * of today does not share; it speaks an older protocol of which only policy packs are missed. What both need of others
+ * has the same version in both, so that it is compiled once.
  */
 export async function buildEngine(): Promise<string> {
   if (!isCheckout)

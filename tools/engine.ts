@@ -137,7 +137,8 @@ async function builtEngine({ build }: EngineSources): Promise<FoundEngine> {
 function engineEnvironment(bin: string, path: string): Record<string, string> {
   const folders = [bin, fileURLToPath(new URL("../node_modules/.bin", import.meta.url))];
   if (folderWith(DYNAMIC_PROVIDER, bin) === undefined) {
-    // an engine from elsewhere that came without it: npm's copy serves, which may have been unpacked without its run bit
+    // an engine from elsewhere that came without it: npm's copy serves, which may have been unpacked without its run
+    // bit
     const provider = join(sdkFolder, DYNAMIC_PROVIDER);
     if (!isExecutable(provider)) chmodSync(provider, 0o755);
     folders.push(sdkFolder);

@@ -10,8 +10,9 @@ import { thisMachine } from "../remote/machine/local-host.ts";
 import { sh } from "../text/quote.ts";
 
 /**
- * Replaces a file of the inventory, if it is still what was read. The old one is kept under a name that Ansible does not read, should
- * the folder be an inventory; older copies beyond the number that is kept go, once the new file is proved.
+ * Replaces a file of the inventory, if it is still what was read. The old one is kept under a name that Ansible does
+ * not read, should the folder be an inventory; older copies beyond the number that is kept go, once the new file is
+ * proved.
  */
 export async function replaceInventoryFile(context: StepContext, step: Step<"edit-inventory">): Promise<void> {
   const { edit, real, surplus } = step;

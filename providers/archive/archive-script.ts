@@ -1,7 +1,7 @@
 /**
- * The scripts that pack a master's files (vendor's 5.2.1.1 and 5.2.1.2) on its host, and the readers of what they print.
- * `prepareScript` counts, lists the packages and announces a size; `streamScript` runs tar once, for the host's own copy and for
- * standard output at the same time.
+ * The scripts that pack a master's files (vendor's 5.2.1.1 and 5.2.1.2) on its host, and the readers of what they
+ * print. `prepareScript` counts, lists the packages and announces a size; `streamScript` runs tar once, for the host's
+ * own copy and for standard output at the same time.
  */
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -101,8 +101,8 @@ sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages
 own="packages.txt absent.txt"`;
 
 /**
- * `copy` writes standard input to $part and to standard output. Perl does it 256 KiB at a time: the 8 KiB of coreutils' tee cost a third
- * of the speed.
+ * `copy` writes standard input to $part and to standard output. Perl does it 256 KiB at a time: the 8 KiB of coreutils'
+ * tee cost a third of the speed.
  */
 const copyShell = String.raw`copy() {
   if command -v perl >/dev/null 2>&1; then perl -e 'use strict; my $b; open(my $f, ">", $ARGV[0]) or die "$!\n";

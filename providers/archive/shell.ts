@@ -1,7 +1,7 @@
 /**
- * The pieces of shell that all backup scripts share, with the variables $folder, $part and $work. A script that fails says why in
- * its last line on stderr, and removes what it wrote. A backup gets its final name only in `sealScript`, when the copies here and on
- * the host are verified.
+ * The pieces of shell that all backup scripts share, with the variables $folder, $part and $work. A script that fails
+ * says why in its last line on stderr, and removes what it wrote. A backup gets its final name only in `sealScript`,
+ * when the copies here and on the host are verified.
  */
 import { sh } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
@@ -18,7 +18,8 @@ die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
 
 /**
- * Private folder, private files, everything temporary removed however it ends (KILL excepted: the next run removes it then).
+ * Private folder, private files, everything temporary removed however it ends (KILL excepted: the next run removes it
+ * then).
  * @param scratch other paths to remove at the beginning and at the end
  */
 export function beginShell(place: BackupPlace, scratch: readonly string[] = []): string {
@@ -52,8 +53,8 @@ export const tarAttributesShell = String.raw`kept=
 for option in --xattrs --acls --selinux; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done`;
 
 /**
- * `pack <tar arguments>`: into $part, then read back whole. Sets $entries, $files (entries that are no folders), $code (1 = tar saw
- * files change).
+ * `pack <tar arguments>`: into $part, then read back whole. Sets $entries, $files (entries that are no folders), $code
+ * (1 = tar saw files change).
  */
 export const packShell = String.raw`${tarAttributesShell}
 pack() {
@@ -90,8 +91,8 @@ export const verifyScript = (place: BackupPlace): string =>
   );
 
 /**
- * Gives $part its final name, after `verifyScript` has shown that it is what was copied, and removes the oldest finished backups of its
- * kind beyond `keep`. Prints `sealed`, and `removed <name>` for each.
+ * Gives $part its final name, after `verifyScript` has shown that it is what was copied, and removes the oldest
+ * finished backups of its kind beyond `keep`. Prints `sealed`, and `removed <name>` for each.
  */
 export const sealScript = (options: SealOptions): string =>
   [

@@ -1,8 +1,8 @@
 /**
- * Who holds OpenShift's CA serial and etcd's CA. create/update hand over what a leaving host holds: etcd's CA to the first of the
- * inventory that stays, OpenShift's serial to every master that stays; each is proved by a throw-away certificate before it gets its
- * place, and what was there is kept beside it. read tells a holder that lost it and authorities that are doubled; delete forgets.
- * It never changes the host that hands over.
+ * Who holds OpenShift's CA serial and etcd's CA. create/update hand over what a leaving host holds: etcd's CA to the
+ * first of the inventory that stays, OpenShift's serial to every master that stays; each is proved by a throw-away
+ * certificate before it gets its place, and what was there is kept beside it. read tells a holder that lost it and
+ * authorities that are doubled; delete forgets. It never changes the host that hands over.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { stepHostsInBrief } from "../pages/outline.ts";

@@ -141,8 +141,8 @@ prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/n
   openssl x509 -in certificate -noout -subject 2>/dev/null | grep -qF -- "$name" && [ "$(openssl x509 -in certificate -noout -pubkey)" = "$(openssl req -in request -noout -pubkey)" ] || die "what it signed is not what was asked for"; }`;
 
 /**
- * As openshift-ansible signs: `openssl ca` with the authority's own openssl.cnf, but on copies of index and serial. A section that comes again
- * adds to the first one and its values win, so that no path in the file counts.
+ * As openshift-ansible signs: `openssl ca` with the authority's own openssl.cnf, but on copies of index and serial. A
+ * section that comes again adds to the first one and its values win, so that no path in the file counts.
  */
 const proveEtcdAuthority = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
 if [ -f "$new/ca/openssl.cnf" ]; then

@@ -1,8 +1,8 @@
 /**
- * The script that restores a snapshot into a scratch etcd of one member and counts its keys. It is the same on the machine
- * that runs pulumi and on a rehearsal host: a POSIX sh that gets the snapshot by standard input, needs no network, and leaves
- * nothing. The scratch etcd holds every secret of the cluster, so nobody else may come near it: it listens on unix sockets in a
- * folder that only its owner enters.
+ * The script that restores a snapshot into a scratch etcd of one member and counts its keys. It is the same on the
+ * machine that runs pulumi and on a rehearsal host: a POSIX sh that gets the snapshot by standard input, needs no
+ * network, and leaves nothing. The scratch etcd holds every secret of the cluster, so nobody else may come near it: it
+ * listens on unix sockets in a folder that only its owner enters.
  */
 import type { RehearsalPrograms } from "../openshift/etcd/binaries.ts";
 import { quote, sh } from "../text/quote.ts";
@@ -142,8 +142,8 @@ const printRestored = (
 printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" "$count"`;
 
 /**
- * Restores what comes by standard input and prints `etcd <version>`, `revision <n>` (where the restored etcd is) and `count <n>`
- * (its keys at `revision`).
+ * Restores what comes by standard input and prints `etcd <version>`, `revision <n>` (where the restored etcd is) and
+ * `count <n>` (its keys at `revision`).
  * @throws Refusal for a size, a hash or a revision that is none
  */
 export function rehearsalScript(options: RehearsalScriptOptions): string {

@@ -1,7 +1,7 @@
 /**
- * The data of etcd, from one healthy surviving member, and /etc/etcd of each (vendor's 5.2.1.2).
- * create/update take a fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered;
- * delete forgets. Nothing behind it runs when any check fails.
+ * The data of etcd, from one healthy surviving member, and /etc/etcd of each (vendor's 5.2.1.2). create/update take a
+ * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered; delete forgets.
+ * Nothing behind it runs when any check fails.
  */
 import { lostBackups } from "../archive/remote/local-archive.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";

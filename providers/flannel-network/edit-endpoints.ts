@@ -1,6 +1,7 @@
 /**
- * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. The file is on every
- * host of the cluster where flannel runs; openshift-ansible writes the first key, older releases read the second.
+ * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. The file is
+ * on every host of the cluster where flannel runs; openshift-ansible writes the first key, older releases read the
+ * second.
  */
 import { hostAndPort } from "../openshift/etcd/conf.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";

@@ -1,7 +1,8 @@
 /**
- * Flannel's etcd endpoints on every host (vendor's 5.2.1.4, step 5): edited where they name a leaving host, flanneld restarted where the
- * file changed, without docker, which requires it; masters one by one, then nodes, `flannel.atOnce` of them at a time. A node that fails or cannot be reached is left behind: it is told, kept as
- * output `left`, and done by the next `up`. delete forgets.
+ * Flannel's etcd endpoints on every host (vendor's 5.2.1.4, step 5): edited where they name a leaving host, flanneld
+ * restarted where the file changed, without docker, which requires it; masters one by one, then nodes, `flannel.atOnce`
+ * of them at a time. A node that fails or cannot be reached is left behind: it is told, kept as output `left`, and done
+ * by the next `up`. delete forgets.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { addressesOf } from "../openshift/host/roles.ts";

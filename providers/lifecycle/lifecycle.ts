@@ -225,7 +225,8 @@ export class Lifecycle {
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
-      // the resource before has just looked; everything is asked again if that is long ago or anything was changed since
+      // the resource before has just looked; everything is asked again if that is long ago or anything was changed
+      // since
       session.forget(secondsJustSeen);
       const { world, change, judgement } = await this.#judged(() => wanted, olds, news);
       if (judgement.refusals.length > 0)

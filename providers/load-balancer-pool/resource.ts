@@ -1,6 +1,6 @@
 /**
- * The masters in the pools of one haproxy (vendor's 5.2.1.3, steps 1 and 2).
- * update drains where it can, drops the server lines of those that leave and puts lost ones of the others back, checks with `haproxy -c`, reloads, proves the
+ * The masters in the pools of one haproxy (vendor's 5.2.1.3, steps 1 and 2). update drains where it can, drops the
+ * server lines of those that leave and puts lost ones of the others back, checks with `haproxy -c`, reloads, proves the
  * others UP and the API through it, or puts everything back; delete forgets. It never leaves a pool without a server.
  */
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";

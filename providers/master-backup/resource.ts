@@ -1,7 +1,7 @@
 /**
  * The backups of every master: /etc/origin, /etc/sysconfig, /etc/etcd and what belongs to them (vendor's 5.2.1.1).
- * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or altered;
- * delete forgets. It never removes a backup.
+ * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
+ * altered; delete forgets. It never removes a backup.
  */
 import { lostBackups } from "../archive/remote/local-archive.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";

@@ -1,7 +1,7 @@
 /**
- * etcdClientInfo.urls, masterCount and NO_PROXY of the masters that stay (vendor's 5.2.1.4, step 2).
- * update edits and restarts the APIs, one master after the other, those whose controllers lead last, each out of every load
- * balancer meanwhile and ready before the next. delete forgets. It never restarts the only ready API.
+ * etcdClientInfo.urls, masterCount and NO_PROXY of the masters that stay (vendor's 5.2.1.4, step 2). update edits and
+ * restarts the APIs, one master after the other, those whose controllers lead last, each out of every load balancer
+ * meanwhile and ready before the next. delete forgets. It never restarts the only ready API.
  */
 import type { Change, World } from "../change/world.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";

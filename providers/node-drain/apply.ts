@@ -56,7 +56,8 @@ export async function deleteFinishedPods(
 }
 
 /**
- * Evicts, within the time that is configured, and proves that nothing is left to evict. Budgets are honoured by the eviction API.
+ * Evicts, within the time that is configured, and proves that nothing is left to evict. Budgets are honoured by the
+ * eviction API.
  * @throws Error that names what blocks and where the host stands now
  */
 export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {

@@ -1,7 +1,7 @@
 /**
- * The masters as schedulable nodes: a leaving one is made unschedulable and drained (budgets honoured).
- * A drain that is blocked stops the chain and says what blocks; then, as configured, everything is left as it is, or the node is made schedulable and the
- * master's server lines are put back, proved UP. delete forgets.
+ * The masters as schedulable nodes: a leaving one is made unschedulable and drained (budgets honoured). A drain that is
+ * blocked stops the chain and says what blocks; then, as configured, everything is left as it is, or the node is made
+ * schedulable and the master's server lines are put back, proved UP. delete forgets.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { isReachable } from "../openshift/host/facts.ts";

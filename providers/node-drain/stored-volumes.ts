@@ -61,8 +61,8 @@ export function volumeFacts(
 const withoutPort = (server: string): string => server.replace(/:\d+$/, "");
 
 /**
- * Servers of replicated storage that run as pods. Their data is on the host, and a drain leaves those of daemon sets where they are: openshift-ansible's own
- * are called `glusterfs-<name>`.
+ * Servers of replicated storage that run as pods. Their data is on the host, and a drain leaves those of daemon sets
+ * where they are: openshift-ansible's own are called `glusterfs-<name>`.
  */
 const storagePodNames =
   /gluster(?!.*(?:provisioner|exporter))|ceph-(?:osd|mon)(?!itor)|portworx|^px-|storageos|quobyte/;

@@ -1,6 +1,6 @@
 /**
- * The Node objects of masters: the leaving host's node service is stopped and disabled, then its Node deleted, and proved to stay away.
- * delete forgets.
+ * The Node objects of masters: the leaving host's node service is stopped and disabled, then its Node deleted, and
+ * proved to stay away. delete forgets.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { hostsInBrief } from "../pages/outline.ts";

@@ -1,6 +1,6 @@
 /**
- * Puts a master's files back from an archive of this machine: proves the archive, checks everything on the host before the first write,
- * and reads it back.
+ * Puts a master's files back from an archive of this machine: proves the archive, checks everything on the host before
+ * the first write, and reads it back.
  */
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
@@ -130,9 +130,9 @@ const putBackSeconds = 600;
 const slowestBytes = 2_000_000;
 
 /**
- * Puts everything that is new or differs in its place, and reads it back; clears up after a killed run, also when nothing has changed.
- * Each old file is kept beside the new one. Nothing is renamed before all files have arrived, were checked and lie beside their places;
- * after a kill in the middle, another run does the rest.
+ * Puts everything that is new or differs in its place, and reads it back; clears up after a killed run, also when
+ * nothing has changed. Each old file is kept beside the new one. Nothing is renamed before all files have arrived, were
+ * checked and lie beside their places; after a kill in the middle, another run does the rest.
  * @throws RemoteError: `failed` = nothing was changed, or the message says what was; `unknown` = list again
  */
 export async function putBackFiles(host: RemoteHost, options: Restoration): Promise<void> {

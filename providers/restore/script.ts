@@ -1,7 +1,7 @@
 /**
- * The two scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive, checks
- * everything, prepares every file beside its place, and only then renames. Names come on standard input, each with a NUL behind it,
- * never as words of the script.
+ * The two scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive,
+ * checks everything, prepares every file beside its place, and only then renames. Names come on standard input, each
+ * with a NUL behind it, never as words of the script.
  */
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
 import { tarAttributesShell } from "../archive/shell.ts";
@@ -14,15 +14,17 @@ import { type FileDifference, type FileOnHost, restoreFileNames } from "./compar
 export type RestoreRoot = string;
 
 /**
- * Runs the script in `$variable` over the list on standard input, which has `fields` words an entry. Each shell gets 20 entries, since one
- * shell an entry would take a minute. With `-x` xargs fails rather than tear an entry apart; five names of 4 KiB an entry still fit.
+ * Runs the script in `$variable` over the list on standard input, which has `fields` words an entry. Each shell gets 20
+ * entries, since one shell an entry would take a minute. With `-x` xargs fails rather than tear an entry apart; five
+ * names of 4 KiB an entry still fit.
  */
 const forEach = (fields: number, variable: string): string =>
   `xargs -0rx -s 1000000 -n ${fields * 20} sh -c "$${variable}" restore`;
 
 /**
- * `through FOLDER`: it is reached through a link. Asked once for files of the same folder; the dot keeps a newline at a name's end, which
- * `$( )` would drop. `sum FILE` uses sha256sum, which is faster than openssl for thousands of small files.
+ * `through FOLDER`: it is reached through a link. Asked once for files of the same folder; the dot keeps a newline at a
+ * name's end, which `$( )` would drop. `sum FILE` uses sha256sum, which is faster than openssl for thousands of small
+ * files.
  */
 const sharedShell = `sound=
 through() { [ "$1" != "$sound" ] || return 1; [ "$(readlink -mn -- "$1"; echo .)" != "$1." ] || { sound=$1; return 1; }; }
@@ -160,8 +162,8 @@ const dropEach = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
   [ -n "$renaming" ] || [ "$was" = absent ] || [ "$kind" = folder ] || rm -f -- "$kept"`);
 
 /**
- * One restore at a time on this host. What a killed one left is removed, also what it had prepared beside other files; old files that it
- * kept stay. Sets $folder, $work, and the phases.
+ * One restore at a time on this host. What a killed one left is removed, also what it had prepared beside other files;
+ * old files that it kept stay. Sets $folder, $work, and the phases.
  */
 const beginRestore = (options: RestorePlace): string =>
   [
@@ -183,8 +185,9 @@ done`,
 export const clearUpScript = (options: RestorePlace): string => beginRestore(options);
 
 /**
- * Standard input: the list (its length and sha256 are in the script), then the archive. Prints `restored` when all is in place; when it
- * fails, its last line on standard error says why. If it fails before the first rename, everything that it wrote is removed.
+ * Standard input: the list (its length and sha256 are in the script), then the archive. Prints `restored` when all is
+ * in place; when it fails, its last line on standard error says why. If it fails before the first rename, everything
+ * that it wrote is removed.
  */
 export function putBackScript(options: PutBackOptions, list: { bytes: number; sha256: string; kib: number }): string {
   return [

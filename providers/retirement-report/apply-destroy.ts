@@ -114,7 +114,8 @@ interface CandidateArchive {
 }
 
 /**
- * Looks through the archives of a machine, the newest first, until each wanted file is found. Only one whose bytes are what its manifest says counts.
+ * Looks through the archives of a machine, the newest first, until each wanted file is found. Only one whose bytes are
+ * what its manifest says counts.
  * @param folder of that host's archives
  * @param wanted sha256 of each file's content
  * @returns which of them are saved; undefined when no archive is whole

@@ -54,9 +54,10 @@ export function hashedFiles(stdout: string, table: readonly Credential[]): Hashe
 }
 
 /**
- * Destroys these files, each only if it is still what was hashed. Safe to run twice; what fails is said on standard error.
- * Files of one content go together: they may be one file with several names, and the first to go would change the others. Certificates are public and only removed, since
- * openshift-ansible links the authority's own one into every folder.
+ * Destroys these files, each only if it is still what was hashed. Safe to run twice; what fails is said on standard
+ * error. Files of one content go together: they may be one file with several names, and the first to go would change
+ * the others. Certificates are public and only removed, since openshift-ansible links the authority's own one into
+ * every folder.
  * @param machine the host's machine id; on another machine nothing is done, exit 3
  */
 export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {

@@ -1,6 +1,6 @@
 /**
- * The addresses of the `kubernetes` service (vendor's 5.2.1.3, step 6). Changes nothing: waits, bounded, until they are those of the masters
- * that stay.
+ * The addresses of the `kubernetes` service (vendor's 5.2.1.3, step 6). Changes nothing: waits, bounded, until they are
+ * those of the masters that stay.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { isReachable } from "../openshift/host/facts.ts";

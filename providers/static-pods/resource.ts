@@ -1,6 +1,6 @@
 /**
- * Which control plane manifests run where: on a leaving host the controllers go off (another must hold the lease), then the API.
- * The manifests are moved to disabled/, never deleted; etcd.yaml belongs to EtcdMembership. delete forgets.
+ * Which control plane manifests run where: on a leaving host the controllers go off (another must hold the lease), then
+ * the API. The manifests are moved to disabled/, never deleted; etcd.yaml belongs to EtcdMembership. delete forgets.
  */
 import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";

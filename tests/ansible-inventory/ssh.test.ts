@@ -1,4 +1,7 @@
-/** A folder of inventories on an administrator's host, over a real sshd: found, edited, asked of Ansible, moved aside and put back there, and nothing of it here. */
+/**
+ * A folder of inventories on an administrator's host, over a real sshd: found, edited, asked of Ansible, moved aside
+ * and put back there, and nothing of it here.
+ */
 import assert from "node:assert/strict";
 import {
   chmodSync,

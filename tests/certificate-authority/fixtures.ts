@@ -1,4 +1,7 @@
-/** Certificate authorities of the real kind in throw-away folders: as the lab lays them down, and as openshift-ansible does. */
+/**
+ * Certificate authorities of the real kind in throw-away folders: as the lab lays them down, and as openshift-ansible
+ * does.
+ */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -41,7 +44,9 @@ distinguished_name = dn
 [ dn ]
 `;
 
-/** openshift-ansible's: the distribution's file, and behind it its own sections with whole paths. No newline at the end. */
+/**
+ * openshift-ansible's: the distribution's file, and behind it its own sections with whole paths. No newline at the end.
+ */
 export const ansibleConfiguration = `HOME			= .
 RANDFILE		= $ENV::HOME/.rnd
 [ ca ]
@@ -115,7 +120,10 @@ export function authorityIn(folder: string, subject: string): void {
   );
 }
 
-/** `ca` and `generated_certs` in a folder, `ca` copied from where `authorityIn` made it; ca.crt is hard-linked as openshift-ansible does. */
+/**
+ * `ca` and `generated_certs` in a folder, `ca` copied from where `authorityIn` made it; ca.crt is hard-linked as
+ * openshift-ansible does.
+ */
 export function etcdTree(folder: string, made: string, serial: string, configuration: string | undefined): void {
   const ca = join(folder, "ca");
   for (const name of ["certs", "crl", "fragments"]) mkdirSync(join(ca, name), { recursive: true, mode: 0o700 });

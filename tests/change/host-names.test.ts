@@ -1,4 +1,7 @@
-/** Who is who: hosts with other names in the cluster, in etcd and for themselves, and the whole retirement of one of them. */
+/**
+ * Who is who: hosts with other names in the cluster, in etcd and for themselves, and the whole retirement of one of
+ * them.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withDeclaredNames, withSeenNames } from "../../providers/change/host-names.ts";

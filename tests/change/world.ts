@@ -1,6 +1,7 @@
 /**
- * A healthy cluster as the probes would have seen it, for the tests of the plan: the texts are those of `lab/hosts.sh` and `lab/stack.ts`, and every fact goes
- * through the readers of `facts.ts`. A test changes one thing of it; `worldAfter` says what the hosts show once a step is done.
+ * A healthy cluster as the probes would have seen it, for the tests of the plan: the texts are those of `lab/hosts.sh`
+ * and `lab/stack.ts`, and every fact goes through the readers of `facts.ts`. A test changes one thing of it;
+ * `worldAfter` says what the hosts show once a step is done.
  */
 import { createHash } from "node:crypto";
 import type { ArchivedAuthority } from "../../providers/archive/archived-authority.ts";
@@ -35,7 +36,10 @@ import {
 } from "../../providers/openshift/master/facts.ts";
 import { type Settings, checkSettings, declaredHosts } from "../../providers/settings.ts";
 
-/** What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is none. */
+/**
+ * What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is
+ * none.
+ */
 export type Given = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
 
 const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
@@ -417,7 +421,10 @@ export const clusterParts = (count: number, leaving: readonly string[]): Record<
   leases: ['error: the server doesn\'t have a resource type "leases"\n', 1],
   ...Object.fromEntries(leaving.map((name): [string, Given] => [`pods:${name}`, [podsText(name), 0]])),
 });
-/** Static pods, a daemon's, a finished one, and one that a drain has to move: `namespace|name|owner|mirror|emptyDir|phase|uid|controller`. */
+/**
+ * Static pods, a daemon's, a finished one, and one that a drain has to move:
+ * `namespace|name|owner|mirror|emptyDir|phase|uid|controller`.
+ */
 const podsText = (name: string): string =>
   [
     `kube-system|master-api-${name}||5b1d9a||Running|5b1d9a|`,

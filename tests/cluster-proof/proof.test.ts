@@ -1,4 +1,7 @@
-/** What is told of the cluster at the end of a run. Answers, hosts and the clock are played; the lab's tests have the real cluster. */
+/**
+ * What is told of the cluster at the end of a run. Answers, hosts and the clock are played; the lab's tests have the
+ * real cluster.
+ */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";

@@ -1,4 +1,6 @@
-/** A new project's files, from an inventory and what the hosts said; and the old state that goes on from the package. */
+/**
+ * A new project's files, from an inventory and what the hosts said; and the old state that goes on from the package.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";

@@ -1,4 +1,7 @@
-/** Whether the record is as it was written, and what of it the hosts' journals still have: with a run against a real sshd, whose `journalctl` is a shim beside `logger`. */
+/**
+ * Whether the record is as it was written, and what of it the hosts' journals still have: with a run against a real
+ * sshd, whose `journalctl` is a shim beside `logger`.
+ */
 import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

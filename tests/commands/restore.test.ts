@@ -1,4 +1,7 @@
-/** `npm run restore` as a command, against a throw-away sshd: the archive's paths lie below a temporary folder, so that nothing else can be written. */
+/**
+ * `npm run restore` as a command, against a throw-away sshd: the archive's paths lie below a temporary folder, so that
+ * nothing else can be written.
+ */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import {

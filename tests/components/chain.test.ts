@@ -1,7 +1,8 @@
 /**
- * Which resources the chain declares, with which inputs, in which order: on Pulumi's mocks, for the plugin of @pulumi/command cannot be had here
- * and the other resources want hosts. The mocks hide `dependsOn`, so it is read from the requests themselves, and seen at work besides: a mock
- * resource takes its time, and nothing that depends on it may be asked for meanwhile.
+ * Which resources the chain declares, with which inputs, in which order: on Pulumi's mocks, for the plugin of
+ * @pulumi/command cannot be had here and the other resources want hosts. The mocks hide `dependsOn`, so it is read from
+ * the requests themselves, and seen at work besides: a mock resource takes its time, and nothing that depends on it may
+ * be asked for meanwhile.
  */
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * The scripts of docs/load-balancers.md, as they stand there, run as the plugin would run them. Neither a BIG-IP nor AWS can be had here: a small
- * HTTPS server and a script in the place of `aws` stand in for them, as far as the vendors' documentation says what they answer.
+ * The scripts of docs/load-balancers.md, as they stand there, run as the plugin would run them. Neither a BIG-IP nor
+ * AWS can be had here: a small HTTPS server and a script in the place of `aws` stand in for them, as far as the
+ * vendors' documentation says what they answer.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

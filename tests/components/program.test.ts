@@ -1,4 +1,7 @@
-/** `index.ts` where the plugin of @pulumi/command is missing: on Pulumi's mocks, with a home of the engine that holds nothing. */
+/**
+ * `index.ts` where the plugin of @pulumi/command is missing: on Pulumi's mocks, with a home of the engine that holds
+ * nothing.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

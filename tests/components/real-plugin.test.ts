@@ -1,6 +1,6 @@
 /**
- * The real engine and the real plugin of @pulumi/command, on a stack and a state of their own; no lab. It runs where the plugin is installed.
- * It has never run where it was written: the plugin cannot be had there.
+ * The real engine and the real plugin of @pulumi/command, on a stack and a state of their own; no lab. It runs where
+ * the plugin is installed. It has never run where it was written: the plugin cannot be had there.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,4 +1,7 @@
-/** The survey on real etcds, each a cluster of its own: the same writes make the same data. etcdctl is led to them by a program of its name. */
+/**
+ * The survey on real etcds, each a cluster of its own: the same writes make the same data. etcdctl is led to them by a
+ * program of its name.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * A cluster of etcd that is played, of 3.2 or 3.4: its members, who leads, and every command that changes something. What it prints is what these etcds print, and goes through
- * our own readers. The lab has real ones.
+ * A cluster of etcd that is played, of 3.2 or 3.4: its members, who leads, and every command that changes something.
+ * What it prints is what these etcds print, and goes through our own readers. The lab has real ones.
  */
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";

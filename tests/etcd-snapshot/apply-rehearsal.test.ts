@@ -1,4 +1,7 @@
-/** Restores on trial, with a real etcd: live ones on unix sockets, whose snapshots are rehearsed in a folder of the test's own. */
+/**
+ * Restores on trial, with a real etcd: live ones on unix sockets, whose snapshots are rehearsed in a folder of the
+ * test's own.
+ */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -369,7 +372,10 @@ describe("a rehearsal", { skip }, () => {
       ));
   });
 
-  /** Its guarantees, looked at while its question waits. @param programs the folder of the real ones, which are of the cluster's version */
+  /**
+   * Its guarantees, looked at while its question waits. @param programs the folder of the real ones, which are of the
+   * cluster's version
+   */
   async function holds(t: TestContext, snapshot: Snapshot, programs: string, clusterVersion: string): Promise<void> {
     const seen = join(mkdtempSync(join(folder, "seen-")), "all");
     chmodSync(dirname(seen), 0o755);

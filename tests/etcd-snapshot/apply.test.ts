@@ -1,4 +1,7 @@
-/** A snapshot of a real etcd on this machine, which plays the host: its scripts are run here, with etcd's folder and endpoint put in. */
+/**
+ * A snapshot of a real etcd on this machine, which plays the host: its scripts are run here, with etcd's folder and
+ * endpoint put in.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import {
@@ -26,7 +29,10 @@ const folder = mkdtempSync(join(tmpdir(), "snapshot-"));
 const programFolder = join(folder, "bin");
 const compactions = join(folder, "compactions");
 
-/** An etcdctl that takes no certificate and no endpoint but the live one; before a count it compacts as often as it is told. */
+/**
+ * An etcdctl that takes no certificate and no endpoint but the live one; before a count it compacts as often as it is
+ * told.
+ */
 const compactingEtcdctl = (live: Etcd): string => `#!/bin/sh
 while :; do case $1 in --cert|--key|--cacert|--endpoints) shift 2 ;; *) break ;; esac; done
 e() { ( cd ${live.folder} && exec /usr/bin/etcdctl --endpoints unix://c:0 "$@" ); }

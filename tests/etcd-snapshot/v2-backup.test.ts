@@ -22,7 +22,9 @@ const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install e
 const folder = mkdtempSync(join(tmpdir(), "v2-"));
 const keys = Array.from({ length: 7 }, (_, n) => `/openshift.com/network/subnets/10.128.${n}.0-23`);
 
-/** Starts a new cluster of one from the backup that was unpacked into `data`, as docs/restore.md does for the v2 store. */
+/**
+ * Starts a new cluster of one from the backup that was unpacked into `data`, as docs/restore.md does for the v2 store.
+ */
 const startFromBackup =
   "etcd --force-new-cluster --enable-v2 --data-dir data --name alone --listen-client-urls unix://c:0 --advertise-client-urls unix://c:0 --listen-peer-urls unix://p:0";
 
@@ -58,7 +60,10 @@ esac\n`,
     return bin;
   }
 
-  /** As etcd 3.2 does it: the log keeps the entries of v3, and there is no database. 3.4 does that with --with-v3, and then waits for the database of an etcd that runs. */
+  /**
+   * As etcd 3.2 does it: the log keeps the entries of v3, and there is no database. 3.4 does that with --with-v3, and
+   * then waits for the database of an etcd that runs.
+   */
   const withoutDatabase = (): string => {
     const copy = mkdtempSync(join(folder, "copy-"));
     return `cp -r ${live.data}/member ${copy} && /usr/bin/etcdctl backup --data-dir ${copy} --backup-dir "$last" --with-v3 && rm "$last/member/snap/db"`;

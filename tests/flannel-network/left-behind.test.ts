@@ -1,4 +1,7 @@
-/** FlannelNetwork where nodes fail: the real resource on a session whose hosts do what they are told in a world of facts. */
+/**
+ * FlannelNetwork where nodes fail: the real resource on a session whose hosts do what they are told in a world of
+ * facts.
+ */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.ts";

@@ -1,6 +1,7 @@
 /**
- * flanneld restarted without docker: the script, on a host that is played. Its systemctl does what systemd 219 does: a restart takes along what requires the unit, unless
- * the job ignores dependencies; a second try after a failed start always does. The lab's tests ask a real systemd.
+ * flanneld restarted without docker: the script, on a host that is played. Its systemctl does what systemd 219 does: a
+ * restart takes along what requires the unit, unless the job ignores dependencies; a second try after a failed start
+ * always does. The lab's tests ask a real systemd.
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";

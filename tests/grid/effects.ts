@@ -1,4 +1,7 @@
-/** What happened to the cluster for real, counted on the hosts: who is a member, how often the static pods of those that stay were started, and whether etcd had a quorum all the time. */
+/**
+ * What happened to the cluster for real, counted on the hosts: who is a member, how often the static pods of those that
+ * stay were started, and whether etcd had a quorum all the time.
+ */
 import type { ClientHttp2Session } from "node:http2";
 import { connectToEtcd, putKey, readKeys } from "../../lab/etcd-grpc.ts";
 import { memberIdsOn, runScriptOn } from "../lab/stack.ts";
@@ -29,8 +32,8 @@ export async function effectsOn(staying: readonly string[]): Promise<ClusterEffe
 }
 
 /**
- * Effects beyond those of an undisturbed decommission of one master: there, one member goes, the API of each master that stays is started once, and its controllers and etcd
- * are not.
+ * Effects beyond those of an undisturbed decommission of one master: there, one member goes, the API of each master
+ * that stays is started once, and its controllers and etcd are not.
  * @param ended how often the controllers of a host ended by themselves meanwhile, and were started by the kubelet
  */
 export function duplicatesBetween(
@@ -48,13 +51,19 @@ export function duplicatesBetween(
   return [...gone.slice(1).map((id) => `member ${id} is gone as well`), ...more];
 }
 
-/** Logs of controllers that ended by themselves, as they do when their API is away for long: told to end, the lab's say nothing (lab/openshift/main.go). */
+/**
+ * Logs of controllers that ended by themselves, as they do when their API is away for long: told to end, the lab's say
+ * nothing (lab/openshift/main.go).
+ */
 const endedScript = "grep -ls 'openshift (lab): ' /var/log/pods/kube-system_master-controllers*/*/*.log";
 
 /** There while a host is watched. */
 const watchMarker = "/run/controllers-are-watched";
 
-/** Counts how often the controllers of each host end by themselves. The kubelet deletes the log of one that ended as soon as the next one has, so each host looks by itself all the time. */
+/**
+ * Counts how often the controllers of each host end by themselves. The kubelet deletes the log of one that ended as
+ * soon as the next one has, so each host looks by itself all the time.
+ */
 export async function watchControllers(hosts: readonly string[]): Promise<{ stop(): Promise<Record<string, number>> }> {
   const logs = async (host: string, script: string): Promise<string[]> =>
     (await runScriptOn(host, script)).output.split("\n").filter(Boolean);
@@ -85,8 +94,9 @@ export interface QuorumGaps {
 const election = 10;
 
 /**
- * Asks the members that stay once a second for what only a quorum can answer: a read, as `etcdctl endpoint health` does, and a write, since an etcd 3.2 whose leader has changed may
- * answer no read for ten seconds while it goes on writing.
+ * Asks the members that stay once a second for what only a quorum can answer: a read, as `etcdctl endpoint health`
+ * does, and a write, since an etcd 3.2 whose leader has changed may answer no read for ten seconds while it goes on
+ * writing.
  */
 export function watchQuorum(addresses: readonly string[]): { stop(): Promise<QuorumGaps> } {
   const sessions = new Map<string, ClientHttp2Session>();

@@ -1,4 +1,7 @@
-/** tests/grid/faults.json: what `npm run test:all` did to retirements, and how each got over it. docs/limits.md sums it up. */
+/**
+ * tests/grid/faults.json: what `npm run test:all` did to retirements, and how each got over it. docs/limits.md sums it
+ * up.
+ */
 import { z } from "zod";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 

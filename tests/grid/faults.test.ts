@@ -1,10 +1,13 @@
 /**
- * `npm run test:all`: every fault at every step. Labs of five masters, two of which are retired one after the other, each the leader of etcd and the holder of both
- * certificate authorities; as many as are needed until nothing is left to be met. Every run of `up` is given the next fault of each step; it ends at the first that it does not get over by itself, and the next run goes on, until
- * one is not stopped any more. Clients write to etcd all the time. What happened is written to faults.json.
+ * `npm run test:all`: every fault at every step. Labs of five masters, two of which are retired one after the other,
+ * each the leader of etcd and the holder of both certificate authorities; as many as are needed until nothing is left
+ * to be met. Every run of `up` is given the next fault of each step; it ends at the first that it does not get over by
+ * itself, and the next run goes on, until one is not stopped any more. Clients write to etcd all the time. What
+ * happened is written to faults.json.
  *
- * What it costs: 15 faults a step, those after which the step is still to be done all in the first decommission: 150 to 250 runs of 8 to 15 s; each of the others is the last
- * that a step meets in its decommission. Two hours on two processors, one with `OPENSHIFT_MASTERS_GRID=kinds`. `OPENSHIFT_MASTERS_GRID_MINUTES` ends it earlier, and with
+ * What it costs: 15 faults a step, those after which the step is still to be done all in the first decommission: 150 to
+ * 250 runs of 8 to 15 s; each of the others is the last that a step meets in its decommission. Two hours on two
+ * processors, one with `OPENSHIFT_MASTERS_GRID=kinds`. `OPENSHIFT_MASTERS_GRID_MINUTES` ends it earlier, and with
  * `OPENSHIFT_MASTERS_GRID_GO_ON` it goes on from what faults.json tells of the sittings before.
  */
 import assert from "node:assert/strict";

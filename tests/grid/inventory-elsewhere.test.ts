@@ -1,4 +1,7 @@
-/** A folder of inventories, INI and YAML, on an administrator's host: adopted, and a lost master put back by the run that takes a fresh set of backups. */
+/**
+ * A folder of inventories, INI and YAML, on an administrator's host: adopted, and a lost master put back by the run
+ * that takes a fresh set of backups.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { before, test } from "node:test";

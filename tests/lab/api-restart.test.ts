@@ -1,4 +1,7 @@
-/** The masters that stay restart their APIs: those whose controllers lead come last, and one that does not come back says why while there is still time to mend it. */
+/**
+ * The masters that stay restart their APIs: those whose controllers lead come last, and one that does not come back
+ * says why while there is still time to mend it.
+ */
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";

@@ -4,10 +4,16 @@ import { runScriptOn } from "./stack.ts";
 /** All names that they have. */
 export const controlPlaneProcesses = "openshift 3.11 kube-apiserver kube-controller-manager kube-scheduler etcd";
 
-/** Shell: the id of the process that answers the API's clients; fails without one. The lab's own has a second one behind it, at 127.0.0.2. */
+/**
+ * Shell: the id of the process that answers the API's clients; fails without one. The lab's own has a second one behind
+ * it, at 127.0.0.2.
+ */
 export const apiProcessScript = `ss -Hltnp 'sport = :8443 and not src 127.0.0.2' | grep -oP 'pid=\\K\\d+'`;
 
-/** The lab's own API has the URLs on its command line. A real one has read them in its file when it started, so the file must be older. */
+/**
+ * The lab's own API has the URLs on its command line. A real one has read them in its file when it started, so the file
+ * must be older.
+ */
 const script = `set -e
 pid=$(${apiProcessScript}) file=/etc/origin/master/master-config.yaml
 tr '\\0' '\\n' </proc/$pid/cmdline | grep ^--etcd-servers= && exit

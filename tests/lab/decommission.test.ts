@@ -1,6 +1,6 @@
 /**
- * The main job on real hosts: adopt, preview, 5→3 (the leader of etcd leaves, and a member that has another name than its host), nothing to do, drift, 3→2,
- * destroy. One lab, one decommission for many assertions.
+ * The main job on real hosts: adopt, preview, 5→3 (the leader of etcd leaves, and a member that has another name than
+ * its host), nothing to do, drift, 3→2, destroy. One lab, one decommission for many assertions.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -54,7 +54,9 @@ listen api-of-two
     server two0 192.168.55.8:8443 check
     server two1 192.168.55.12:8443 check
 `;
-/** Since when docker runs: a restart of flanneld takes it along, and with it every container, unless that is prevented. */
+/**
+ * Since when docker runs: a restart of flanneld takes it along, and with it every container, unless that is prevented.
+ */
 const dockerSince = async (host: string): Promise<string> => {
   const { output } = await runScriptOn(host, "systemctl show docker -p ActiveState -p ActiveEnterTimestampMonotonic");
   assert.match(output, /ActiveState=active/, host);

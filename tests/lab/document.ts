@@ -1,4 +1,7 @@
-/** The commands of a document, as they stand in it: fenced blocks whose info string says where they run, and what they must say. */
+/**
+ * The commands of a document, as they stand in it: fenced blocks whose info string says where they run, and what they
+ * must say.
+ */
 import { readFileSync } from "node:fs";
 
 export interface DocumentBlock {

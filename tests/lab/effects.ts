@@ -1,11 +1,17 @@
-/** What a run does to the hosts, as they tell it themselves, against its plan: every file below /etc, and every command that changes something. */
+/**
+ * What a run does to the hosts, as they tell it themselves, against its plan: every file below /etc, and every command
+ * that changes something.
+ */
 import type { PlanDocument, StepDocument } from "../../providers/pages/document.ts";
 import { fingerprintOf, runScriptOn } from "./stack.ts";
 
 /** Where a host writes down which programs were run on it. */
 const commandsLog = "/run/commands-of-the-test";
 
-/** Each program that can change a host or the cluster gets one in front of it that writes its words down. What is below /usr/bin may be a mount; /usr/local/bin is looked at first. */
+/**
+ * Each program that can change a host or the cluster gets one in front of it that writes its words down. What is below
+ * /usr/bin may be a mount; /usr/local/bin is looked at first.
+ */
 const recordCommandsScript = `: >${commandsLog}; chmod 666 ${commandsLog}
 [ ! -e /opt/recorded ] || exit 0
 mkdir -p /opt/recorded

@@ -1,7 +1,9 @@
 /**
- * The holder of both certificate authorities is retired, 4→3: alive, with the hand-over from host to host, in runs that meet a dozen faults of every kind, among them
- * pulumi killed right before the etcd removal and in the middle of the rolling restart, and the removal's answer lost together with the leaving host; and dead, with the
- * authorities taken from an encrypted archive. Each time a member is signed for by the new holder; the alive one's etcd joins again with that certificate, and the dead machine comes back.
+ * The holder of both certificate authorities is retired, 4→3: alive, with the hand-over from host to host, in runs that
+ * meet a dozen faults of every kind, among them pulumi killed right before the etcd removal and in the middle of the
+ * rolling restart, and the removal's answer lost together with the leaving host; and dead, with the authorities taken
+ * from an encrypted archive. Each time a member is signed for by the new holder; the alive one's etcd joins again with
+ * that certificate, and the dead machine comes back.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -40,7 +42,10 @@ const authorityFiles = async (host: string): Promise<string> =>
     )
   ).output;
 
-/** A request for a member's certificate is signed on the new holder as openshift-ansible does it, and verified against the cluster's CA. */
+/**
+ * A request for a member's certificate is signed on the new holder as openshift-ansible does it, and verified against
+ * the cluster's CA.
+ */
 async function sign(name: string, address: string): Promise<void> {
   const signed = await runScriptOn(
     newFirst,
@@ -55,7 +60,10 @@ async function sign(name: string, address: string): Promise<void> {
   assert.equal(signed.output, "server.crt: OK\npeer.crt: OK\n");
 }
 
-/** Everything that is on a command line or in an environment on this machine, the hosts' processes included, while `work` goes on. */
+/**
+ * Everything that is on a command line or in an environment on this machine, the hosts' processes included, while
+ * `work` goes on.
+ */
 async function watchingProcesses<T>(work: () => Promise<T>): Promise<{ result: T; seen: string }> {
   const watcher = spawn("sh", ["-c", "while :; do ps axewwo args; sleep 0.3; done"], {
     stdio: ["ignore", "pipe", "ignore"],

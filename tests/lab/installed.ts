@@ -1,4 +1,7 @@
-/** The program as an administrator installs it, in folders of their own: nothing of this checkout but the pulumi that is there. */
+/**
+ * The program as an administrator installs it, in folders of their own: nothing of this checkout but the pulumi that is
+ * there.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";

@@ -4,7 +4,10 @@ import { test } from "node:test";
 import { eventually, runScriptOn } from "./stack.ts";
 
 const leavingNode = "master-3.example.com";
-/** Storage as openshift-ansible runs it: a DaemonSet of servers, and a volume whose endpoints name them. Controllers that start delete endpoints that have no service. */
+/**
+ * Storage as openshift-ansible runs it: a DaemonSet of servers, and a volume whose endpoints name them. Controllers
+ * that start delete endpoints that have no service.
+ */
 const storage = `
 apiVersion: apps/v1
 kind: DaemonSet

@@ -1,4 +1,7 @@
-/** What goes wrong at a load balancer, on the real one: each time the old configuration is back and proved, and nobody behind it has noticed. Then several files, and a success. */
+/**
+ * What goes wrong at a load balancer, on the real one: each time the old configuration is back and proved, and nobody
+ * behind it has noticed. Then several files, and a success.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { before, test } from "node:test";
@@ -37,7 +40,9 @@ async function withUnit(balancer: string, lines: string, work: () => Promise<voi
   }
 }
 
-/** Declares the tests, for a stack that is adopted and has master-3 dropped; the last one leaves it out of lb-1's pool. */
+/**
+ * Declares the tests, for a stack that is adopted and has master-3 dropped; the last one leaves it out of lb-1's pool.
+ */
 export function loadBalancerTests(stackOf: () => TestStack): void {
   before(() => (stack = stackOf()));
 
@@ -111,7 +116,8 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     const pid = execFileSync("podman", ["inspect", "-f", "{{.State.Pid}}", containerName("lb-1")], {
       encoding: "utf8",
     }).trim();
-    // the link from this load balancer to two of the masters breaks after Preflight, which does not run with this target
+    // the link from this load balancer to two of the masters breaks after Preflight, which does not run with this
+    // target
     const route = (verb: string) => {
       for (const address of ["192.168.55.12", "192.168.55.13"])
         execFileSync("nsenter", ["-t", pid, "-n", "ip", "route", verb, "blackhole", `${address}/32`]);

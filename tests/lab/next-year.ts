@@ -1,6 +1,7 @@
 /**
- * The next retirement, 3→2, on the cluster that the first one left: its pages speak of it alone, the hosts that left before are not connected to, a Node that is not ready at
- * the end is told, and the credentials of the host that leaves are destroyed.
+ * The next retirement, 3→2, on the cluster that the first one left: its pages speak of it alone, the hosts that left
+ * before are not connected to, a Node that is not ready at the end is told, and the credentials of the host that leaves
+ * are destroyed.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

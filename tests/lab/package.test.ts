@@ -1,6 +1,6 @@
 /**
- * The program as an administrator installs it, in an empty folder: from the tarball three commands lead to the first preview, and a retirement is done with it; from git it
- * takes over the stack of a checkout.
+ * The program as an administrator installs it, in an empty folder: from the tarball three commands lead to the first
+ * preview, and a retirement is done with it; from git it takes over the stack of a checkout.
  */
 import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";

@@ -39,7 +39,10 @@ const isFree = (stack: TestStack) =>
   runLockCommand(stack, "show").trim().split("\n").toSorted().join() ===
   fourMasters.map((host) => `${host}.example.com: free`).join();
 
-/** Declares the tests, for a lab of four masters that nobody has adopted; afterwards nothing but sets of backups is there. */
+/**
+ * Declares the tests, for a lab of four masters that nobody has adopted; afterwards nothing but sets of backups is
+ * there.
+ */
 export function secondOperatorTests(): void {
   before(createStacks);
 

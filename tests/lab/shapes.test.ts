@@ -1,6 +1,7 @@
 /**
- * Clusters that differ from the stock one: each is adopted, and loses an ordinary master and the first one in one change, while clients ask through both load balancers
- * and lose no request; what `up` does to the hosts is what its approved plan says.
+ * Clusters that differ from the stock one: each is adopted, and loses an ordinary master and the first one in one
+ * change, while clients ask through both load balancers and lose no request; what `up` does to the hosts is what its
+ * approved plan says.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -41,7 +42,10 @@ interface More {
   readonly byHand?: (stack: TestStack) => Promise<unknown>;
 }
 
-/** What `init` writes for the lab's own inventory is previewed without an edit; that inventory lacks only how this machine reaches the hosts. */
+/**
+ * What `init` writes for the lab's own inventory is previewed without an edit; that inventory lacks only how this
+ * machine reaches the hosts.
+ */
 async function written(name: string, shape: readonly Shape[]): Promise<void> {
   const where = makeProjectFolder(name);
   const original = readFileSync(stackFiles.inventory, "utf8").replace(

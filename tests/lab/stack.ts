@@ -1,4 +1,7 @@
-/** A stack on the lab as a test drives it: its own configuration file and state, the real `pulumi`, and the hosts' own word for it. */
+/**
+ * A stack on the lab as a test drives it: its own configuration file and state, the real `pulumi`, and the hosts' own
+ * word for it.
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -165,8 +168,8 @@ export class TestStack {
   }
 
   /**
-   * `up` with faults on purpose (see `providers/remote/fault-injection/faults.ts`), each of which must be met, and of the last of which pulumi dies; then `pulumi cancel`, as the
-   * administrator does.
+   * `up` with faults on purpose (see `providers/remote/fault-injection/faults.ts`), each of which must be met, and of
+   * the last of which pulumi dies; then `pulumi cancel`, as the administrator does.
    */
   async killedBy(...faults: readonly string[]): Promise<PulumiRun> {
     const ran = await this.meeting(faults, () => this.up());
@@ -207,7 +210,10 @@ export class TestStack {
     if (cancelled.code !== 0) throw new Error(cancelled.output);
   }
 
-  /** `up`, killed as soon as this is printed; then `pulumi cancel`, as the administrator does. @throws Error when it never was */
+  /**
+   * `up`, killed as soon as this is printed; then `pulumi cancel`, as the administrator does. @throws Error when it
+   * never was
+   */
   async killedAt(mark: string | RegExp): Promise<PulumiRun> {
     const kills: number[] = [];
     const ran = await this.watchedUp((output, child) => {
@@ -227,7 +233,10 @@ export const faultPattern = new RegExp(
   "g",
 );
 
-/** The faults that a run met: `kill-engine before EtcdMembership 1 (remove-member)`. A failed run prints everything twice. */
+/**
+ * The faults that a run met: `kill-engine before EtcdMembership 1 (remove-member)`. A failed run prints everything
+ * twice.
+ */
 export const faultsMetIn = (ran: PulumiRun): string[] => [
   ...new Set([...ran.output.matchAll(faultPattern)].map((match) => match[1] ?? "")),
 ];
@@ -245,8 +254,9 @@ export function runScriptOn(host: string, script: string): Promise<PulumiRun> {
 }
 
 /**
- * Everything a preview must not touch on a host: names, modes, owners, sizes, times, and the units' states; one line each. Nobody writes a file and leaves the time of
- * its last change (`%C@`) as it was: hashes would tell no more, and cost both processors seconds.
+ * Everything a preview must not touch on a host: names, modes, owners, sizes, times, and the units' states; one line
+ * each. Nobody writes a file and leaves the time of its last change (`%C@`) as it was: hashes would tell no more, and
+ * cost both processors seconds.
  */
 export async function fingerprintOf(host: string): Promise<string[]> {
   const script = `find /etc /usr/local /root /opt /backup -xdev -printf '%p %m %U:%G %s %T@ %C@ %l\\n' 2>/dev/null | sort
@@ -315,8 +325,8 @@ async function etcdLeadership(through: string): Promise<{ leader: string | undef
 }
 
 /**
- * Gives one of these masters the leadership of etcd, as it would have come by itself. Without `move-leader`, which 3.2 has not, a leader that ends hands it to whoever has
- * been connected for longest: each is restarted once at most.
+ * Gives one of these masters the leadership of etcd, as it would have come by itself. Without `move-leader`, which 3.2
+ * has not, a leader that ends hands it to whoever has been connected for longest: each is restarted once at most.
  */
 export async function makeLeader(...wanted: readonly [string, ...string[]]): Promise<void> {
   await eventually(`${wanted.join(" or ")} leads etcd`, 300, async () => {
@@ -328,7 +338,9 @@ export async function makeLeader(...wanted: readonly [string, ...string[]]): Pro
   });
 }
 
-/** A link breaks: nobody reaches the host any more, and it reaches nobody. What is on its way is dropped, not refused. */
+/**
+ * A link breaks: nobody reaches the host any more, and it reaches nobody. What is on its way is dropped, not refused.
+ */
 export function cutLink(host: string): () => void {
   const pid = execFileSync("podman", ["inspect", "-f", "{{.State.Pid}}", containerName(host)], {
     encoding: "utf8",

@@ -1,7 +1,9 @@
 /**
- * Three operators with a state each. A state of the first release. Then: the state is lost, or last week's: a decommission is killed right after the etcd removal and the state's folder is deleted, and three masters are declared anew. Preview
- * says what is half done and with which address, `up` finishes it; then last week's state, which lists four, finds nothing to do. A whole undeclared master is refused.
- * Its etcd is 3.4: the leader hands its leadership over, and the members' hashes are compared.
+ * Three operators with a state each. A state of the first release. Then: the state is lost, or last week's: a
+ * decommission is killed right after the etcd removal and the state's folder is deleted, and three masters are declared
+ * anew. Preview says what is half done and with which address, `up` finishes it; then last week's state, which lists
+ * four, finds nothing to do. A whole undeclared master is refused. Its etcd is 3.4: the leader hands its leadership
+ * over, and the members' hashes are compared.
  */
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";

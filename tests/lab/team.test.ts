@@ -1,6 +1,6 @@
 /**
- * A team: the state in an S3-compatible store, the project in git, and the pipeline of the manual, each job in a clone of its own. While it retires a master, a colleague who
- * wants to change something too is told who works.
+ * A team: the state in an S3-compatible store, the project in git, and the pipeline of the manual, each job in a clone
+ * of its own. While it retires a master, a colleague who wants to change something too is told who works.
  */
 import assert from "node:assert/strict";
 import { appendFileSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

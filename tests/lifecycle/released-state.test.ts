@@ -1,4 +1,7 @@
-/** States that the released commits wrote: each resource in them is what today's configuration declares, so that an update changes nothing. (On the lab, `states.test.ts` opens them with the engine.) */
+/**
+ * States that the released commits wrote: each resource in them is what today's configuration declares, so that an
+ * update changes nothing. (On the lab, `states.test.ts` opens them with the engine.)
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

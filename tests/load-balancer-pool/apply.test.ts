@@ -1,6 +1,7 @@
 /**
- * What is done at a load balancer, on a host that only writes down what it is told: the order of things and what is not done at all. The host is a fake, because
- * a pool that loses its servers between the plan and the step is a matter of seconds; the lab's tests have the real haproxy.
+ * What is done at a load balancer, on a host that only writes down what it is told: the order of things and what is not
+ * done at all. The host is a fake, because a pool that loses its servers between the plan and the step is a matter of
+ * seconds; the lab's tests have the real haproxy.
  */
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";

@@ -1,4 +1,7 @@
-/** planBalancer beyond the plain removal of planners.test.ts: several files, lost lines, names, what haproxy is told, and the ways out for a restart. */
+/**
+ * planBalancer beyond the plain removal of planners.test.ts: several files, lost lines, names, what haproxy is told,
+ * and the ways out for a restart.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Step } from "../../providers/change/step.ts";

@@ -1,6 +1,6 @@
 /**
- * Archives through a throw-away sshd on this machine: odd trees, full disks, broken links, hostile hosts, retention, encryption. What a master really holds is
- * in tests/lab/backups.ts, on the lab.
+ * Archives through a throw-away sshd on this machine: odd trees, full disks, broken links, hostile hosts, retention,
+ * encryption. What a master really holds is in tests/lab/backups.ts, on the lab.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -103,7 +103,10 @@ const meddled = (options: { run?: (s: string) => string; stream?: (s: string) =>
   hold: (s, r) => host.hold(s, r),
 });
 
-/** Every name below a folder with kind, mode, owner, link, hash and extended attributes, as this machine's python sees them. */
+/**
+ * Every name below a folder with kind, mode, owner, link, hash and extended attributes, as this machine's python sees
+ * them.
+ */
 const walk = (folder: string): string =>
   execFileSync(
     "python3",
@@ -457,7 +460,8 @@ describe("retention", () => {
     const lines: string[] = [];
     const fourth = await take(4, { say: (text) => lines.push(text) });
     assert.match(lines.join("\n"), /2 are kept: removed/);
-    // on the host what has a final name was verified when it got it: the newest two; here the altered one does not count
+    // on the host what has a final name was verified when it got it: the newest two; here the altered one does not
+    // count
     assert.deepEqual(
       kept(there),
       [3, 4].map((n) => `${name}-20261124-${run(n)}.tar.gz`),

@@ -1,4 +1,6 @@
-/** No API restarts before the controllers are led. The host and the clock are played; the lab's tests have real leases. */
+/**
+ * No API restarts before the controllers are led. The host and the clock are played; the lab's tests have real leases.
+ */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";

@@ -1,4 +1,7 @@
-/** In which order APIs restart, and what is told of a master whose restart failed. The steps themselves are in tests/planners.test.ts. */
+/**
+ * In which order APIs restart, and what is told of a master whose restart failed. The steps themselves are in
+ * tests/planners.test.ts.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { World } from "../../providers/change/world.ts";

@@ -1,6 +1,7 @@
 /**
- * A drain as it is carried out, on hosts that are played: the cluster is a list of pods, and oc does with them what kubectl 1.24 does. The clock is played too.
- * The lab's tests have the real cluster; the script itself is run in tests/node-drain/drain-script.test.ts.
+ * A drain as it is carried out, on hosts that are played: the cluster is a list of pods, and oc does with them what
+ * kubectl 1.24 does. The clock is played too. The lab's tests have the real cluster; the script itself is run in
+ * tests/node-drain/drain-script.test.ts.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -1,4 +1,7 @@
-/** What oc answers about budgets, literally as kubectl 1.24 printed it (1.11 knows the same templates), and what a budget selects. */
+/**
+ * What oc answers about budgets, literally as kubectl 1.24 printed it (1.11 knows the same templates), and what a
+ * budget selects.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";

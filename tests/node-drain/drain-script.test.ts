@@ -1,6 +1,6 @@
 /**
- * The drain and the questions about budgets as shell, by the real sh: with a fake oc, and with the lab's kubectl 1.24 against an API that is played where that
- * is built.
+ * The drain and the questions about budgets as shell, by the real sh: with a fake oc, and with the lab's kubectl 1.24
+ * against an API that is played where that is built.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

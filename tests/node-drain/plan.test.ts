@@ -1,4 +1,6 @@
-/** The drain beforehand: what preview says of it, what is refused, what the plan names, and how lines would come back. */
+/**
+ * The drain beforehand: what preview says of it, what is refused, what the plan names, and how lines would come back.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";

@@ -1,8 +1,8 @@
 /** Measures processor time, for tests that guard speed on busy machines. */
 
 /**
- * Milliseconds of processor time of the first run that costs less than the limit, or of the cheapest of sixty: neighbours make a run dearer, and never
- * cheaper, so that one below the limit proves what the work takes.
+ * Milliseconds of processor time of the first run that costs less than the limit, or of the cheapest of sixty:
+ * neighbours make a run dearer, and never cheaper, so that one below the limit proves what the work takes.
  */
 export function effort(limit: number, work: () => unknown): number {
   let least = Infinity;

@@ -1,6 +1,7 @@
 /**
- * A host that is played for our shell scripts: the real sh with the real small tools, and what this machine has not, or must not be asked, as fakes on a private PATH.
- * haproxy's main process is a folder: the fake systemctl prints a MainPID by which `/proc/$main` leads there. The lab's tests ask real hosts.
+ * A host that is played for our shell scripts: the real sh with the real small tools, and what this machine has not, or
+ * must not be asked, as fakes on a private PATH. haproxy's main process is a folder: the fake systemctl prints a
+ * MainPID by which `/proc/$main` leads there. The lab's tests ask real hosts.
  */
 import { spawn, spawnSync } from "node:child_process";
 import {
@@ -67,7 +68,10 @@ export class PlayedHost {
     return path;
   }
 
-  /** What a fake systemctl shows of the unit, `ActiveState` and the like; what it is told to do runs `does`, and is written to `told`. */
+  /**
+   * What a fake systemctl shows of the unit, `ActiveState` and the like; what it is told to do runs `does`, and is
+   * written to `told`.
+   */
   unit(shows: Readonly<Record<string, string>>, does = ":"): void {
     this.file(
       "unit",
@@ -82,13 +86,19 @@ while [ $# -gt 0 ]; do [ "$1" != -p ] || { shift; grep "^$1=" "$HERE/unit"; }; s
     );
   }
 
-  /** Time is played: it goes on when somebody sleeps, by whole seconds. `every` runs with each second that goes by, `$now` seconds after the begin. */
+  /**
+   * Time is played: it goes on when somebody sleeps, by whole seconds. `every` runs with each second that goes by,
+   * `$now` seconds after the begin.
+   */
   clock(every = ":"): void {
     this.file("clock", "0");
     this.fake("date", 'echo $((1700000000 + $(cat "$HERE/clock")))');
     this.fake("sleep", `now=$(($(cat "$HERE/clock") + $1)); echo $now >"$HERE/clock"; ${every}`);
   }
-  /** haproxy's stats socket as a fake socat: orders are written to `orders`; `show stat` gives the file `stat`; `answers` are further branches of the case. */
+  /**
+   * haproxy's stats socket as a fake socat: orders are written to `orders`; `show stat` gives the file `stat`;
+   * `answers` are further branches of the case.
+   */
   socket(rows: string, answers = ""): void {
     this.file("stat", rows);
     this.fake(

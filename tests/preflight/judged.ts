@@ -1,4 +1,7 @@
-/** Judgements with texts in place of refusals, for tests that compare sentences. On the way it is proved that codes and risks say what the texts do. */
+/**
+ * Judgements with texts in place of refusals, for tests that compare sentences. On the way it is proved that codes and
+ * risks say what the texts do.
+ */
 import assert from "node:assert/strict";
 import type { Judgement } from "../../providers/change/judgement.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";

@@ -1,4 +1,7 @@
-/** What Preflight says of load balancers: the API through them, what cannot be promised, and lines that no restart could take out. */
+/**
+ * What Preflight says of load balancers: the API through them, what cannot be promised, and lines that no restart could
+ * take out.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";

@@ -1,4 +1,7 @@
-/** What earlier runs kept beside a load balancer's file, read by a real shell; and a session that meets a master which nobody declares. */
+/**
+ * What earlier runs kept beside a load balancer's file, read by a real shell; and a session that meets a master which
+ * nobody declares.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";

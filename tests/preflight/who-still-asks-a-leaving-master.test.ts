@@ -1,4 +1,7 @@
-/** Who asks a leaving master and nobody else is refused beforehand, with the command that mends it; looked for by the real scripts on files as openshift-ansible writes them. */
+/**
+ * Who asks a leaving master and nobody else is refused beforehand, with the command that mends it; looked for by the
+ * real scripts on files as openshift-ansible writes them.
+ */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { withSeenNames } from "../../providers/change/host-names.ts";

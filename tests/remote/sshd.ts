@@ -83,13 +83,19 @@ export async function startSshd(options: readonly string[] = [], shared?: Sshd, 
 export const startMaster = (shared?: Sshd, options: readonly string[] = []): Promise<Sshd> =>
   startSshd(options, shared, "mount -t tmpfs -o size=1m,mode=755 none /run/lock");
 
-/** `ssh-keygen` of a key; of small RSA size, and with a passphrase that is quickly tried, where speed matters more than strength. */
+/**
+ * `ssh-keygen` of a key; of small RSA size, and with a passphrase that is quickly tried, where speed matters more than
+ * strength.
+ */
 export function keygen(path: string, type: string, passphrase = ""): void {
   const size = type === "rsa" ? ["-b", "2048"] : [];
   execFileSync("ssh-keygen", ["-q", "-t", type, ...size, "-a", "1", "-N", passphrase, "-f", path]);
 }
 
-/** A folder with a client's key and host keys, made once a machine: they open nothing but sshds that live as long as a test. */
+/**
+ * A folder with a client's key and host keys, made once a machine: they open nothing but sshds that live as long as a
+ * test.
+ */
 function madeKeys(set: "first" | "other"): string {
   const all = join(cacheFolder(), "test-keys");
   const folder = join(all, set);

@@ -1,4 +1,7 @@
-/** Which credentials are on a host, by the real sh and openssl over a tree of keys that were made for it; the reader on hostile answers; the table and the administrator's page. */
+/**
+ * Which credentials are on a host, by the real sh and openssl over a tree of keys that were made for it; the reader on
+ * hostile answers; the table and the administrator's page.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** `credentials: destroy`: the real scripts on files that were made for it below a folder of their own, and who may not be touched. */
+/**
+ * `credentials: destroy`: the real scripts on files that were made for it below a folder of their own, and who may not
+ * be touched.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { existsSync, linkSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** What the leftovers become: the resource whose own edit takes the line out, or what is left to the administrator; and how Preflight tells it. */
+/**
+ * What the leftovers become: the resource whose own edit takes the line out, or what is left to the administrator; and
+ * how Preflight tells it.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";

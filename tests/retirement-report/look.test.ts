@@ -1,4 +1,7 @@
-/** Who is asked for the leftovers, and the final report as the resource's life makes it: on a session whose hosts answer from a table; the scripts go through a real sshd once. */
+/**
+ * Who is asked for the leftovers, and the final report as the resource's life makes it: on a session whose hosts answer
+ * from a table; the scripts go through a real sshd once.
+ */
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it, mock } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";

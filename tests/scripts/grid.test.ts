@@ -1,4 +1,6 @@
-/** The grid of faults without a lab: what it asks for next, how it reads a run, what it counts, and what it writes down. */
+/**
+ * The grid of faults without a lab: what it asks for next, how it reads a run, what it counts, and what it writes down.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { faultKinds, faultsFrom, phasesOf } from "../../providers/remote/fault-injection/faults.ts";

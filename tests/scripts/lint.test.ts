@@ -8,7 +8,10 @@ import { ESLint } from "eslint";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const eslint = new ESLint({ cwd: root });
 
-/** What lint says of a text, each as `rule: message`. Typed rules need a file that the compiler knows: the text is linted in the place of an existing one. */
+/**
+ * What lint says of a text, each as `rule: message`. Typed rules need a file that the compiler knows: the text is
+ * linted in the place of an existing one.
+ */
 async function complaints(file: string, text: string): Promise<string[]> {
   assert.ok(existsSync(join(root, file)), `there is no ${file}`);
   const results = await eslint.lintText(text, { filePath: join(root, file) });

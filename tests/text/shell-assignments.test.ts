@@ -123,7 +123,10 @@ test("agrees with the shell about every file it does not refuse", () => {
   assert.ok(agreed > 3000, `only ${agreed} files compared`);
 });
 
-/** What sh takes KEY for after each file, in brackets; without those at which it complains. Each is read in a subshell of one sh. */
+/**
+ * What sh takes KEY for after each file, in brackets; without those at which it complains. Each is read in a subshell
+ * of one sh.
+ */
 function askShell(files: readonly string[]): Map<string, string> {
   const script = files
     .map((text) => sh`(eval ${text}; printf '[%s]' "\${KEY-unset}") </dev/null 2>&1; printf '\\0%s\\0' $?`)

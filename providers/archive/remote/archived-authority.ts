@@ -27,7 +27,8 @@ const manifest = z.object({
 });
 
 /**
- * Only archives whose file is what the manifest says. The walk ends where every authority that any manifest speaks of was found.
+ * Only archives whose file is what the manifest says. The walk ends where every authority that any manifest speaks of
+ * was found.
  * @param folder of all archives; those of a host are in the one of its name
  */
 export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]> {

@@ -1,7 +1,7 @@
 /**
- * Encrypts the off-host copies to the administrator's public key, as age files (age-encryption.org/v1): `age -d -i <identity>` opens them
- * anywhere. Each is also encrypted to a key that this run makes and forgets. So the copy on the disk can be verified and rehearsed, and
- * nothing is ever stored there unencrypted.
+ * Encrypts the off-host copies to the administrator's public key, as age files (age-encryption.org/v1): `age -d -i
+ * <identity>` opens them anywhere. Each is also encrypted to a key that this run makes and forgets. So the copy on the
+ * disk can be verified and rehearsed, and nothing is ever stored there unencrypted.
  */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";

@@ -55,8 +55,8 @@ const stride = 32 * 2 ** 20;
 /**
  * The file gets its final name only when the command has succeeded and `seal` has returned.
  * @param seal proves what arrived, and returns its manifest; when it throws, the file is discarded
- * @throws RemoteError when the transfer broke, was cut off, or this machine could not write; Refusal when this machine lacks twice the
- *   room; what `seal` throws
+ * @throws RemoteError when the transfer broke, was cut off, or this machine could not write; Refusal when this machine
+ *   lacks twice the room; what `seal` throws
  */
 export async function receiveFile(
   host: RemoteHost,
@@ -168,8 +168,8 @@ const isHostsEnd = (written: PromiseSettledResult<void>): boolean =>
   (written.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
 
 /**
- * Writes a new file, 0600, to the disk, from two blocks in turn: while one is written, the other is filled. So the pieces that SSH brings,
- * 32 KiB each, can be freed at once by a minor garbage collection.
+ * Writes a new file, 0600, to the disk, from two blocks in turn: while one is written, the other is filled. So the
+ * pieces that SSH brings, 32 KiB each, can be freed at once by a minor garbage collection.
  */
 async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, "wx", 0o600);
@@ -260,9 +260,9 @@ export function megabytes(bytes: number): string {
 }
 
 /**
- * The buffers of ssh2 lie outside V8's heap, and V8 lets 64 MiB of them gather before it frees any: more than a copy may take. A minor
- * garbage collection now and then, of about a millisecond, keeps that low. Node has no public call for it; where the flag does not
- * work, nothing happens.
+ * The buffers of ssh2 lie outside V8's heap, and V8 lets 64 MiB of them gather before it frees any: more than a copy
+ * may take. A minor garbage collection now and then, of about a millisecond, keeps that low. Node has no public call
+ * for it; where the flag does not work, nothing happens.
  */
 type Collector = (options: { type: "minor" }) => void;
 

@@ -11,8 +11,8 @@ const verified = z.object({
 });
 
 /**
- * Removes the oldest backups of a host beyond `keep`, here. What has no manifest, another name or not the size that was verified is
- * neither counted nor touched.
+ * Removes the oldest backups of a host beyond `keep`, here. What has no manifest, another name or not the size that was
+ * verified is neither counted nor touched.
  * @param kinds the first one counts; the others are parts of the same sets (an etcd snapshot's v2 store) and go with it
  */
 export async function removeOldBackups(

@@ -24,7 +24,8 @@ export interface EntryListener {
 }
 
 /**
- * Reads a plain (not compressed) tar stream to its end. A name that is no UTF-8 has U+FFFD in it; the archive keeps its bytes.
+ * Reads a plain (not compressed) tar stream to its end. A name that is no UTF-8 has U+FFFD in it; the archive keeps its
+ * bytes.
  * @throws Error of tar-stream when it is cut off or no tar; Refusal for more than a million entries
  */
 export async function readEntries(plain: Readable, reading: EntryListener): Promise<void> {
@@ -86,8 +87,8 @@ async function plainBody(body: AsyncIterable<Buffer>, take: (chunk: Buffer) => v
 }
 
 /**
- * GNU tar's sparse format 1.0: the data begins with a map in decimal lines (how many pieces, then offset and size of each), filled up to
- * whole blocks; then the pieces. Says whether the whole file, holes as zeros, went to `take`.
+ * GNU tar's sparse format 1.0: the data begins with a map in decimal lines (how many pieces, then offset and size of
+ * each), filled up to whole blocks; then the pieces. Says whether the whole file, holes as zeros, went to `take`.
  */
 async function sparseBody(
   body: AsyncIterable<Buffer>,

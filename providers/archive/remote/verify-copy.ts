@@ -9,8 +9,8 @@ import type { StoredFile } from "./local-archive.ts";
 import type { ArrivedFile } from "./receive.ts";
 
 /**
- * Gives the host's copy its final name when it has the same bytes as ours, and removes old ones there. Both are read back from disk, at
- * the same time.
+ * Gives the host's copy its final name when it has the same bytes as ours, and removes old ones there. Both are read
+ * back from disk, at the same time.
  * @returns the sha256 of both
  * @throws RemoteError when they are not the same bytes
  */

@@ -1,6 +1,6 @@
 /**
- * Which host leads the controllers. 3.11 has three leases, as annotations of ConfigMaps; other releases have fewer of them, as
- * annotations of Endpoints or as Lease objects. An upgrade leaves the old ones behind.
+ * Which host leads the controllers. 3.11 has three leases, as annotations of ConfigMaps; other releases have fewer of
+ * them, as annotations of Endpoints or as Lease objects. An upgrade leaves the old ones behind.
  */
 import { escapeControls } from "../../text/quote.ts";
 import { mayBeSameHost } from "../host/addresses.ts";

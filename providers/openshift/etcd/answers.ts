@@ -1,7 +1,8 @@
 /**
- * Readers of etcdctl's output, v2 and v3, etcd 3.2 to 3.4 (etcd's `etcdctl/ctlv2/command`, `ctlv3/command/printer*.go`).
- * Ids are 64-bit and stay hex strings without padding, as `member remove` takes them; revisions stay decimal strings. Only what is
- * understood counts: an exit code of 0 does not say that a member is healthy.
+ * Readers of etcdctl's output, v2 and v3, etcd 3.2 to 3.4 (etcd's `etcdctl/ctlv2/command`,
+ * `ctlv3/command/printer*.go`). Ids are 64-bit and stay hex strings without padding, as `member remove` takes them;
+ * revisions stay decimal strings. Only what is understood counts: an exit code of 0 does not say that a member is
+ * healthy.
  */
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
@@ -73,8 +74,8 @@ export function formatMemberId(decimal: string | bigint): string {
 
 /**
  * `member list` of v2, and of v3 in its simple form; log lines are passed over.
- * @throws Refusal quoting the first line that is not understood, and when there is no member at all: an etcd that answers has
- * one, and an empty answer (`master-exec` without its pod) must not read as "the member is gone".
+ * @throws Refusal quoting the first line that is not understood, and when there is no member at all: an etcd that
+ *   answers has one, and an empty answer (`master-exec` without its pod) must not read as "the member is gone".
  */
 export function parseMembers(stdout: string): ListedMember[] {
   const members = withoutLogLines(stdout).map(
@@ -112,8 +113,9 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
 }
 
 /**
- * `endpoint status -w json`. Endpoints that did not answer are missing from it (the reason is on stderr): compare with what was
- * asked. A list of none is printed as `null`. Lines that are not the list (of stderr, in the same stream) are passed over.
+ * `endpoint status -w json`. Endpoints that did not answer are missing from it (the reason is on stderr): compare with
+ * what was asked. A list of none is printed as `null`. Lines that are not the list (of stderr, in the same stream) are
+ * passed over.
  * @throws Refusal when the text is not that JSON, or an element lacks its member id.
  */
 export function parseEndpointStatus(json: string): EndpointStatus[] {
@@ -164,8 +166,8 @@ export function parseHashes(json: string): EndpointHash[] {
 }
 
 /**
- * v3 `endpoint health`, stdout and stderr together (etcdctl 3.2 to 3.4 prints all of it on stderr). Other lines are log lines and are
- * passed over: an endpoint without a line is not healthy.
+ * v3 `endpoint health`, stdout and stderr together (etcdctl 3.2 to 3.4 prints all of it on stderr). Other lines are log
+ * lines and are passed over: an endpoint without a line is not healthy.
  */
 export function parseHealth(output: string): EndpointHealth[] {
   return trimmedLines(output).flatMap((line) => {
@@ -203,8 +205,8 @@ function snapshotFromJson(printed: string): SnapshotStatus {
 }
 
 /**
- * Revision and `count` of `get … -w json`: how many keys the range has, also where fewer are listed. etcd leaves out a count of 0.
- * Lines that are not JSON are passed over (etcdctl may warn, `master-exec` too).
+ * Revision and `count` of `get … -w json`: how many keys the range has, also where fewer are listed. etcd leaves out a
+ * count of 0. Lines that are not JSON are passed over (etcdctl may warn, `master-exec` too).
  * @throws Refusal when there is no such JSON
  */
 export function parseCount(stdout: string): { revision: string; count: number } {

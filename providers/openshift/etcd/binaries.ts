@@ -20,8 +20,8 @@ export interface RehearsalPrograms {
 }
 
 /**
- * Looks on PATH, then where etcd is put by hand. Each program is asked with a clean environment, and for ten seconds at most.
- * Prints `program version path`, one a line, the first found first.
+ * Looks on PATH, then where etcd is put by hand. Each program is asked with a clean environment, and for ten seconds at
+ * most. Prints `program version path`, one a line, the first found first.
  */
 export const etcdBinariesScript = String.raw`set -u; PATH=$PATH:/usr/sbin:/sbin
 version() { sed -n 's/^[A-Za-z ]*[Vv]ersion: *\([0-9][0-9A-Za-z.+-]*\).*/\1/p' | head -n 1; }
@@ -44,8 +44,8 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
 }
 
 /**
- * The cluster's minor release, or else the next later one of the same major, with an etcdctl of its own minor release (and an
- * etcdutl, where etcdctl restores no more).
+ * The cluster's minor release, or else the next later one of the same major, with an etcdctl of its own minor release
+ * (and an etcdutl, where etcdctl restores no more).
  * @param cluster version of the cluster's etcd, `3.2.32`
  * @param at the machine's name for messages: `this machine`, `admin.example.com`
  * @returns what to run, or `why` there is nothing to run, with what to do

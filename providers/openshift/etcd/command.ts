@@ -26,9 +26,10 @@ export const adminEnvironment = `KUBECONFIG=${masterPaths.adminKubeconfig} HOME=
 export const etcdPodName = (hostname: string): string => `master-etcd-${hostname.toLowerCase()}`;
 
 /**
- * One command line for a POSIX shell, every word quoted. The exit status of `master-exec` means nothing (0 when the pod is not
- * there): require the expected output.
- * @param args the subcommand and its own options; paths as the container sees them (it shares /etc/etcd and /var/lib/etcd)
+ * One command line for a POSIX shell, every word quoted. The exit status of `master-exec` means nothing (0 when the pod
+ * is not there): require the expected output.
+ * @param args the subcommand and its own options; paths as the container sees them (it shares /etc/etcd and
+ *   /var/lib/etcd)
  * @throws Refusal when `oc-exec` has no pod, and as `quote` does
  */
 export function etcdctlCommand(

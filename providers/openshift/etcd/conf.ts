@@ -39,10 +39,11 @@ export function initialCluster(conf: string): InitialMember[] {
 }
 
 /**
- * Takes a member's entries out of ETCD_INITIAL_CLUSTER. An entry is the member's when host and port of its URL are those of
- * one of `peerURLs` exactly; without any `peerURLs`, when its name is. Nothing of the member there: the text as it was.
+ * Takes a member's entries out of ETCD_INITIAL_CLUSTER. An entry is the member's when host and port of its URL are
+ * those of one of `peerURLs` exactly; without any `peerURLs`, when its name is. Nothing of the member there: the text
+ * as it was.
  * @throws Refusal when the name stands at a URL that is not the member's (two candidates), when no entry would be left,
- * or when the line cannot be edited safely.
+ *   or when the line cannot be edited safely.
  */
 export function dropMember(conf: string, member: LeavingMember): { text: string; dropped: InitialMember[] } {
   const assignment = effectiveAssignment(conf, KEY);

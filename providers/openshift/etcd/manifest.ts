@@ -47,7 +47,8 @@ const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (val
 /**
  * The endpoint of this very host. A loopback address does not count: the member's certificate is not valid for it.
  * @returns undefined when the manifest names no endpoint
- * @throws Refusal when it is no YAML, or names other hosts only: a snapshot would be one of another member, or another cluster
+ * @throws Refusal when it is no YAML, or names other hosts only: a snapshot would be one of another member, or another
+ *   cluster
  */
 export function ownEndpoint(yaml: string, host: HostIdentity): string | undefined {
   const named = probeEndpoints(yaml).filter((url) => !isLoopback(url));

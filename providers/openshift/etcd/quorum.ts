@@ -72,11 +72,13 @@ export const largestLag = 1000n;
 /**
  * Judges a removal on its final state, and on every step to it.
  * - A name that is no member: nothing to remove, not an error. Nothing leaves: go, nothing is judged.
- * - Refused always: the last member; two members of one leaving name; a staying member that is unhealthy, not started, a learner or more
- *   than `largestLag` behind; an alarm on any member; several minor versions of etcd; a step that has no quorum before it (the
- *   removal could not commit) or after it; a planned step to a state without fault tolerance that another order has.
+ * - Refused always: the last member; two members of one leaving name; a staying member that is unhealthy, not started,
+ *   a learner or more than `largestLag` behind; an alarm on any member; several minor versions of etcd; a step that has
+ *   no quorum before it (the removal could not commit) or after it; a planned step to a state without fault tolerance
+ *   that another order has.
  * - Fewer than three members, an even number: each only when acknowledged.
- * - Order: dead members, then learners, then healthy ones, the leader last; ties as listed. No other order is safer at any step.
+ * - Order: dead members, then learners, then healthy ones, the leader last; ties as listed. No other order is safer at
+ *   any step.
  */
 export function decideRemovals({ members, leaving, acknowledge, planned }: RemovalQuestion): RemovalDecision {
   const going = members.filter((member) => leaving.includes(member.name));

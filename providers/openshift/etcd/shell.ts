@@ -10,8 +10,9 @@ export const memberCertificates = certificateOptions(3).join(" ");
 export const clientUrl = (address: string): string => `https://${bracketed(address)}:2379`;
 
 /**
- * Shell functions `e3` and `e2`: etcdctl with the member's own certificates against the member on this host, and `$via`: etcdctl of
- * the host, else in the etcd pod by `master-exec`, else there by `oc exec`. One call takes 15 seconds at most, or `etcd_timeout`.
+ * Shell functions `e3` and `e2`: etcdctl with the member's own certificates against the member on this host, and
+ * `$via`: etcdctl of the host, else in the etcd pod by `master-exec`, else there by `oc exec`. One call takes 15
+ * seconds at most, or `etcd_timeout`.
  */
 export function etcdShell(address: string): string {
   const endpoint = quote(clientUrl(address));

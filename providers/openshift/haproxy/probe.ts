@@ -1,6 +1,6 @@
 /**
- * Asks a load balancer all at once: which files haproxy's command line names, whether haproxy accepts them, its statistics, whether it
- * listens, and whether the API answers through it. Reads only.
+ * Asks a load balancer all at once: which files haproxy's command line names, whether haproxy accepts them, its
+ * statistics, whether it listens, and whether the API answers through it. Reads only.
  */
 import type { HaproxySettings } from "../../settings.ts";
 import { quote, sh } from "../../text/quote.ts";
@@ -25,9 +25,9 @@ while True:
 `;
 
 /**
- * Sets `$main`, the unit's main process, and `as_unit PROGRAM WORD…`, which runs a program with that process's environment: the
- * configuration may hold "\${VARIABLES}". That takes bash; without it the program gets our environment. Variables that haproxy itself
- * sets are left out: with them the program would take itself for a reload.
+ * Sets `$main`, the unit's main process, and `as_unit PROGRAM WORD…`, which runs a program with that process's
+ * environment: the configuration may hold "\${VARIABLES}". That takes bash; without it the program gets our
+ * environment. Variables that haproxy itself sets are left out: with them the program would take itself for a reload.
  */
 export const unitShell = (service: string): string => sh`
 main=$(systemctl show -p MainPID ${`${service}.service`} | cut -d= -f2)
@@ -39,9 +39,9 @@ as_unit() { if command -v bash >/dev/null 2>&1 && [ "\${main:-0}" != 0 ] && [ -r
 `;
 
 /**
- * Reads the command line of the running process: `$program`, the options that a check of the files needs too (as positional
- * parameters), and `$files`, one a line. Folders are read as haproxy does: `*.cfg`, no hidden ones, in byte order. The wrapper of
- * haproxy 1.5 has the same options. Source: haproxy management guide, "Starting HAProxy".
+ * Reads the command line of the running process: `$program`, the options that a check of the files needs too (as
+ * positional parameters), and `$files`, one a line. Folders are read as haproxy does: `*.cfg`, no hidden ones, in byte
+ * order. The wrapper of haproxy 1.5 has the same options. Source: haproxy management guide, "Starting HAProxy".
  */
 const commandLineShell = (config: string): string => sh`
 set --

@@ -47,8 +47,8 @@ export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly 
  * Puts a host's lost server lines back where they were among the lines of their section, with the line end of their
  * neighbours. A section that has the host already stays as it is. A line that is remembered only as a hash stays lost.
  * Where nothing comes back, the configuration is the object given.
- * @throws Refusal naming file, section and line, when the section is gone, when the server's name now stands for another
- *   host, or when the place is now between `.if` and `.endif`.
+ * @throws Refusal naming file, section and line, when the section is gone, when the server's name now stands for
+ *   another host, or when the place is now between `.if` and `.endif`.
  */
 export function restoreHostServers(
   config: HaproxyConfig,
@@ -184,8 +184,8 @@ function formerSection(
 }
 
 /**
- * The lines behind which others may be missing: remembered are only the three above and below each server line. (A server
- * line that is kept as a hash looks like any other line here, so there may be more than six in a row.)
+ * The lines behind which others may be missing: remembered are only the three above and below each server line. (A
+ * server line that is kept as a hash looks like any other line here, so there may be more than six in a row.)
  */
 function gapsIn(lines: readonly ConfigLine[]): Set<ConfigLine> {
   const gaps = new Set<ConfigLine>();

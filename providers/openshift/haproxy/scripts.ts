@@ -50,8 +50,8 @@ const sessionsShell = (peers: readonly string[]): string =>
     : `sessions() { out=$(ss -tn state established ${quote(`( ${peers.map((peer) => `dst ${peer}`).join(" or ")} )`)} 2>/dev/null) && printf '%s\\n' "$out" | awk 'END { print NR - 1 }' || echo unknown; }`;
 
 /**
- * Prints `sessions N SECONDS` when the number changes, and every 10 s. The kernel's connections are counted: haproxy's statistics leave
- * out the old process, which keeps its sessions after a reload.
+ * Prints `sessions N SECONDS` when the number changes, and every 10 s. The kernel's connections are counted: haproxy's
+ * statistics leave out the old process, which keeps its sessions after a reload.
  */
 export const drainScript = (options: ServerDrain): string => `${tellShell(options.socket)}
 undo() { for again in ${options.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
@@ -100,8 +100,8 @@ export interface BalancerProof {
 }
 
 /**
- * Finds the columns by their names. Until a server's first check has ended, haproxy shows it as UP with the check status `INI`: that
- * does not count.
+ * Finds the columns by their names. Until a server's first check has ended, haproxy shows it as UP with the check
+ * status `INI`: that does not count.
  */
 const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
   NF > 5 { k = $1 "/" $2; is[k] = $(at["status"]); by[k] = ("check_status" in at) ? $(at["check_status"]) : "" }

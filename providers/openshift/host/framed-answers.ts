@@ -1,8 +1,8 @@
 /**
- * One script asks a host many questions. The answer comes in parts, each with a name, a state and its bytes.
- * It is one line of base64, so that nothing which rc files or the log-in print becomes a part of it. Each part begins with a random mark
- * that the host's kernel makes for this answer: no file's content can end a part or begin another. Few processes are started, since a
- * busy host forks slowly.
+ * One script asks a host many questions. The answer comes in parts, each with a name, a state and its bytes. It is one
+ * line of base64, so that nothing which rc files or the log-in print becomes a part of it. Each part begins with a
+ * random mark that the host's kernel makes for this answer: no file's content can end a part or begin another. Few
+ * processes are started, since a busy host forks slowly.
  */
 
 /** Files read for editing are at most this large, in bytes. */
@@ -12,8 +12,9 @@ export const largestFile = 4 * 1024 * 1024;
 const endOfAnswer = "end";
 
 /**
- * A script that answers in parts, by the functions `part NAME COMMAND…`, `checked NAME COMMAND…` (with the exit code), `value NAME TEXT`,
- * `file NAME PATH`, and `frame NAME STATE` for a part whose bytes follow. Each command runs in a subshell.
+ * A script that answers in parts, by the functions `part NAME COMMAND…`, `checked NAME COMMAND…` (with the exit code),
+ * `value NAME TEXT`, `file NAME PATH`, and `frame NAME STATE` for a part whose bytes follow. Each command runs in a
+ * subshell.
  */
 export const scriptInParts = (
   body: string,

@@ -5,7 +5,8 @@ const remedy = "name a file or folder in openshift-masters:inventory.path";
 
 /**
  * The value of `inventory` in `[defaults]`; undefined when it is not set.
- * @throws Refusal when Ansible could not read the file, when it names several inventories, or one that only Ansible itself could find
+ * @throws Refusal when Ansible could not read the file, when it names several inventories, or one that only Ansible
+ *   itself could find
  */
 export function inventoryOfAnsibleCfg(text: string, path: string): string | undefined {
   const named = cfgOptions(text, path).filter(({ key }) => key === "inventory");

@@ -35,8 +35,9 @@ export const ansibleCheckInput = (files: readonly FileBeforeAndAfter[]): Buffer 
   Buffer.concat([...files.map(({ before }) => before), ...files.map(({ after }) => after)]);
 
 /**
- * Ansible gets copies that are not executable, only the plugins that read files, an empty configuration, and no variables beside
- * them. So nothing of the inventory is run, and no vault password is needed unless the file itself has a secret.
+ * Ansible gets copies that are not executable, only the plugins that read files, an empty configuration, and no
+ * variables beside them. So nothing of the inventory is run, and no vault password is needed unless the file itself has
+ * a secret.
  */
 export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string {
   const names = files.map(({ path }, at) => `${at}-hosts${/\.[A-Za-z0-9]+$/.exec(path)?.[0] ?? ""}`);

@@ -141,10 +141,10 @@ export interface RestoredText {
 }
 
 /**
- * Puts a host, by all its names, back into the groups it had in `previous`, where it stood: behind the nearest line above that
- * both files have in that section, else in front of the nearest below, else behind the group's last host. A group that has
- * the host already stays as it is; `line` counts in the returned text.
- * A range, a flow mapping or an anchor of YAML comes back only where the lines around it are what the removal left.
+ * Puts a host, by all its names, back into the groups it had in `previous`, where it stood: behind the nearest line
+ * above that both files have in that section, else in front of the nearest below, else behind the group's last host. A
+ * group that has the host already stays as it is; `line` counts in the returned text. A range, a flow mapping or an
+ * anchor of YAML comes back only where the lines around it are what the removal left.
  * @throws Refusal when its place is gone or changed, or when a line cannot be understood.
  */
 export function restoreNames(

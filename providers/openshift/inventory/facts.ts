@@ -80,9 +80,10 @@ export const editableFiles = (facts: InventoryFacts): readonly InventoryFileFact
 export const inventoryPlace = ({ folder, texts }: InventoryFacts): string => folder ?? texts.files[0]?.path ?? "";
 
 /**
- * Looks at an inventory, as Ansible 2.6 to 2.14 take a folder: by name, bytewise, folders within too, without hidden names,
- * `host_vars`, `group_vars`, `vars_plugins` and the endings that `inventory_ignore_extensions` has by default. openshift-ansible 3.11
- * has a shorter list of endings in its `ansible.cfg`: files that only its playbooks read are strays. Reads only.
+ * Looks at an inventory, as Ansible 2.6 to 2.14 take a folder: by name, bytewise, folders within too, without hidden
+ * names, `host_vars`, `group_vars`, `vars_plugins` and the endings that `inventory_ignore_extensions` has by default.
+ * openshift-ansible 3.11 has a shorter list of endings in its `ansible.cfg`: files that only its playbooks read are
+ * strays. Reads only.
  * @param words regular expression that the files of variables beside it are searched for; empty: they are not searched
  */
 export const inventoryProbe = (path: string, words = ""): string =>
@@ -252,8 +253,8 @@ function fileFlaw(path: string, part: AnswerPart | undefined): string | undefine
 }
 
 /**
- * `hosts.before-213301-a1b2c3.cfg`, the next of one run `….2.cfg`: neither Ansible's own settings nor those of openshift-ansible read
- * them in a folder. Earlier releases had `.orig`, no ending, or a number behind it.
+ * `hosts.before-213301-a1b2c3.cfg`, the next of one run `….2.cfg`: neither Ansible's own settings nor those of
+ * openshift-ansible read them in a folder. Earlier releases had `.orig`, no ending, or a number behind it.
  */
 const keptCopyEnding = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
 /** A copy that this program kept. */

@@ -14,8 +14,8 @@ export interface InventoryFile {
   /** What this file alone means. @throws Refusal naming the line of an undeclared group or a cycle */
   readonly resolved: ResolvedInventory;
   /**
-   * Without these names in any group; groups, their order, variables and comments stay, and so does every other byte.
-   * A range loses only these hosts: `m[1:3]` becomes `m1` and `m3`, with the range's variables. Nothing dropped: the text
+   * Without these names in any group; groups, their order, variables and comments stay, and so does every other byte. A
+   * range loses only these hosts: `m[1:3]` becomes `m1` and `m3`, with the range's variables. Nothing dropped: the text
    * is the one given. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a master host".
    */
   drop(names: ReadonlySet<string>): { text: string; dropped: GroupPlace[] };

@@ -53,8 +53,8 @@ export const namesInInventory = ({ inventory, resolved }: Inventories, host: Hos
   namesOfHost(inventory, resolved, host);
 
 /**
- * The declared hosts in the order in which the inventory lists them in a group, those it does not list there left out. A host is
- * found by its name, its address, or an alias with one of them as `ansible_host`.
+ * The declared hosts in the order in which the inventory lists them in a group, those it does not list there left out.
+ * A host is found by its name, its address, or an alias with one of them as `ansible_host`.
  * @throws Refusal naming the line that does not tell which host it means
  */
 export function hostsInGroupOrder(all: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {

@@ -17,7 +17,8 @@ import { type HostDeclaration, LineRefusal, inventoryForm } from "./model/invent
 const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
 
 /**
- * `editInventories` for all that either configuration reads: what is left must be right for both. `after` is what a bare Ansible reads then.
+ * `editInventories` for all that either configuration reads: what is left must be right for both. `after` is what a
+ * bare Ansible reads then.
  * @throws Refusal as that does, and with the command that moves aside what names a leaving host and is not to be edited
  */
 export function editFolder(

@@ -30,7 +30,8 @@ export class InventoryTexts<File extends NamedText = NamedText> {
   }
 
   /**
-   * The inventory without these hosts. The planners and checks of a plan ask for the same edit, so the last one is kept.
+   * The inventory without these hosts. The planners and checks of a plan ask for the same edit, so the last one is
+   * kept.
    * @throws Refusal as `editInventories` does
    */
   edited(leaving: readonly HostIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {

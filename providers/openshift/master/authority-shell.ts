@@ -5,10 +5,10 @@ export const largestTree = 64 * 1024 * 1024;
 const mostFiles = 5000;
 
 /**
- * `sum FILE` prints a file's sha256. `tree FOLDER` prints the digest of `ca` and `generated_certs` in it: sha256 over a line
- * `<sha256>  <path>` for each regular file, sorted bytewise by path (LC_ALL=C); `links` when anything but files and folders is in
- * them, `large` when they are larger than is handed over. sha256sum escapes names with a newline or a backslash: where there is one,
- * it gets each file by its standard input.
+ * `sum FILE` prints a file's sha256. `tree FOLDER` prints the digest of `ca` and `generated_certs` in it: sha256 over a
+ * line `<sha256>  <path>` for each regular file, sorted bytewise by path (LC_ALL=C); `links` when anything but files
+ * and folders is in them, `large` when they are larger than is handed over. sha256sum escapes names with a newline or a
+ * backslash: where there is one, it gets each file by its standard input.
  */
 export const digestShell = String.raw`sum() { h=$(sha256sum <"$1") && printf %s "${"$"}{h%% *}"; }
 tree() { ( cd "$1" || exit 1; set --
@@ -21,9 +21,9 @@ tree() { ( cd "$1" || exit 1; set --
   find "$@" -type f -print0 | sort -z | xargs -0 -r sh -c 'for f; do h=$(sha256sum <"$f") || exit 255; printf "%s  %s\n" "${"$"}{h%% *}" "$f"; done' sh | sha256sum | cut -c 1-64 ) }`;
 
 /**
- * `authority` prints a line for each place of a CA: path and text of its serial, sha256 of its ca.crt and of the first certificate in
- * it, whether its key is there, and the digest of what a hand-over copies; `-` for what is missing. `trust` prints the hashes of the
- * files that the cluster trusts, and of each certificate in them.
+ * `authority` prints a line for each place of a CA: path and text of its serial, sha256 of its ca.crt and of the first
+ * certificate in it, whether its key is there, and the digest of what a hand-over copies; `-` for what is missing.
+ * `trust` prints the hashes of the files that the cluster trusts, and of each certificate in them.
  */
 export const authorityShell = String.raw`${digestShell}
 pem() { h=$(awk -v n="$2" '/-----BEGIN CERTIFICATE-----/ { k++ } k == n { sub(/\r$/, ""); print } k == n && /-----END CERTIFICATE-----/ { exit }' "$1" | sha256sum); p=${"$"}{h%% *}; }

@@ -1,7 +1,8 @@
 /**
- * `/etc/origin/master/master-config.yaml` of a surviving master: takes the leaving host out of `etcdClientInfo.urls` and sets
- * `kubernetesMasterConfig.masterCount`. The `yaml` package says where things stand; the text itself is spliced, so that
- * comments, quoting and line ends elsewhere stay byte for byte. NO_PROXY of master.env is here as well.
+ * `/etc/origin/master/master-config.yaml` of a surviving master: takes the leaving host out of `etcdClientInfo.urls`
+ * and sets `kubernetesMasterConfig.masterCount`. The `yaml` package says where things stand; the text itself is
+ * spliced, so that comments, quoting and line ends elsewhere stay byte for byte. NO_PROXY of master.env is here as
+ * well.
  */
 import {
   type CST,
@@ -50,8 +51,8 @@ interface ClientUrl {
  * Takes every URL whose host is exactly the host's name or one of its addresses out of `etcdClientInfo.urls`, and sets
  * `masterCount` where the key exists and differs.
  * @param others names of the other hosts: a short name that one of them has too is nobody's
- * @throws Refusal naming the line: not one YAML mapping, syntax errors, one of these keys twice, aliases and merge keys on the way, an
- * anchored URL, no URL left, a layout that cannot be cut safely.
+ * @throws Refusal naming the line: not one YAML mapping, syntax errors, one of these keys twice, aliases and merge keys
+ *   on the way, an anchored URL, no URL left, a layout that cannot be cut safely.
  */
 export function dropMaster(
   yaml: string,
@@ -80,8 +81,8 @@ export function masterCountOf(yaml: string): number | undefined {
 }
 
 /**
- * Takes the items that are exactly the host's name or one of its addresses out of NO_PROXY and no_proxy of a file that a
- * shell sources (master.env). The value may become empty. @throws Refusal when a line cannot be edited safely.
+ * Takes the items that are exactly the host's name or one of its addresses out of NO_PROXY and no_proxy of a file that
+ * a shell sources (master.env). The value may become empty. @throws Refusal when a line cannot be edited safely.
  */
 export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: string; value: string }> {
   let text = env;

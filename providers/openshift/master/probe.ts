@@ -8,8 +8,8 @@ import { authorityShell } from "./authority-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
 /**
- * Flannel's file and service, with the units that restart with it. `stale`: it was started before its file was written, as a killed run
- * leaves it.
+ * Flannel's file and service, with the units that restart with it. `stale`: it was started before its file was written,
+ * as a killed run leaves it.
  */
 const flannelProbe = `
 file flanneld ${masterPaths.flanneld}
@@ -20,8 +20,8 @@ part stale:flanneld stale
 `;
 
 /**
- * `started PORT…` prints `port pid start` for each port that somebody listens on, the start in seconds since the epoch; `port 0 0` where
- * ss names no process.
+ * `started PORT…` prints `port pid start` for each port that somebody listens on, the start in seconds since the epoch;
+ * `port 0 0` where ss names no process.
  */
 const listenersShell = String.raw`
 started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }

@@ -103,8 +103,8 @@ export interface Replacement {
   /** A script that checks the new file under its temporary name; unless it exits with 0, nothing is replaced. */
   readonly validate?: (temporary: string) => string;
   /**
-   * Full path where the old file is kept, mode 0600; folders are made. What is already kept there under that name is not
-   * lost: it is renamed to `keepAs.~1~`, `.~2~`, …
+   * Full path where the old file is kept, mode 0600; folders are made. What is already kept there under that name is
+   * not lost: it is renamed to `keepAs.~1~`, `.~2~`, …
    */
   readonly keepAs: string;
   /** Full paths of files to remove once the new content was read back; links and folders stay. */
@@ -114,10 +114,11 @@ export interface Replacement {
 }
 
 /**
- * Replaces a file's content in one rename: whoever opens it sees the old or the new, whole. Owner, mode, extended attributes and
- * the SELinux label stay. Nothing is renamed unless all bytes arrived, `validate` said yes, and the old file is kept.
- * @throws RemoteError: `not-done` = the file is as it was (changed since it was read, validation said no, …);
- *   `unknown` = the connection was lost or the deadline passed: read the file again
+ * Replaces a file's content in one rename: whoever opens it sees the old or the new, whole. Owner, mode, extended
+ * attributes and the SELinux label stay. Nothing is renamed unless all bytes arrived, `validate` said yes, and the old
+ * file is kept.
+ * @throws RemoteError: `not-done` = the file is as it was (changed since it was read, validation said no, …); `unknown`
+ *   = the connection was lost or the deadline passed: read the file again
  */
 export async function replaceFile(host: ScriptRunner, options: Replacement): Promise<void> {
   const what = `replacing ${options.path}`;

@@ -56,8 +56,8 @@ export interface HeldCommand {
   /** Resolves if the command ends, or the connection is lost, before `release`. Never rejects. */
   readonly lost: Promise<RemoteError>;
   /**
-   * Writes to its standard input, and resolves with the next line that it prints: one line answers one question, in order. Without an
-   * answer it never resolves.
+   * Writes to its standard input, and resolves with the next line that it prints: one line answers one question, in
+   * order. Without an answer it never resolves.
    */
   ask(text: string): Promise<void>;
   /** Closes the command's standard input, and a second later its channel. Safe to call twice. */
@@ -85,8 +85,8 @@ export interface RemoteHost {
     options: StreamOptions,
   ): Promise<{ stdout: Readable; done: Promise<{ code: number; stderr: string }> }>;
   /**
-   * Starts a script that holds something (a lock) for us. It prints a line once it has it, then has to read its standard input and let go
-   * when that ends, which happens at `release` and when this process dies.
+   * Starts a script that holds something (a lock) for us. It prints a line once it has it, then has to read its
+   * standard input and let go when that ends, which happens at `release` and when this process dies.
    * @throws RemoteError when it ends, or the deadline passes, before the first line
    */
   hold(script: string, options: HoldOptions): Promise<HeldCommand>;

@@ -73,8 +73,8 @@ sync -- ${path.replace(/[^/]*$/, "")} 2>/dev/null || sync || :`,
 }
 
 /**
- * `all` copies extended attributes and the label, but does not fail where it cannot; so the label is checked where SELinux is on. The new
- * file keeps its own time: with the old one, tools that look for changes would miss this one.
+ * `all` copies extended attributes and the label, but does not fail where it cannot; so the label is checked where
+ * SELinux is on. The new file keeps its own time: with the old one, tools that look for changes would miss this one.
  */
 function likeTheOld(path: string, temporary: string): string {
   const { exit } = replaceStops.attributes;

@@ -19,8 +19,9 @@ export type ClearingResult =
   | { readonly did: "kept"; readonly why: string };
 
 /**
- * Ends the process that holds the lock on a host, if its owner is proved to be gone. It looks twice, since a process that only tries for
- * the lock may be there once. Right before the end the host checks that the line and the processes are still the same.
+ * Ends the process that holds the lock on a host, if its owner is proved to be gone. It looks twice, since a process
+ * that only tries for the lock may be there once. Right before the end the host checks that the line and the processes
+ * are still the same.
  * @throws RemoteError
  */
 export async function clearHostLock(host: RemoteHost, here: () => JudgingMachine): Promise<ClearingResult> {

@@ -93,10 +93,10 @@ export type OwnerVerdict =
 /**
  * Can the owner still act? Only what is certain counts:
  * - the other end has closed the connection, or
- * - the connection came from this very machine, and here the owner's process is no longer there (in its own PID namespace), or the
- *   machine was started since.
- * The address has to be this machine's, since a copy of a virtual machine has the same ids and name, and even the same boot id if it was
- * copied while it ran. That a peer does not answer proves nothing: a laptop wakes up again.
+ * - the connection came from this very machine, and here the owner's process is no longer there (in its own PID
+ *   namespace), or the machine was started since.
+ * The address has to be this machine's, since a copy of a virtual machine has the same ids and name, and even the same
+ * boot id if it was copied while it ran. That a peer does not answer proves nothing: a laptop wakes up again.
  */
 export function judgeOwner(
   owner: LockOwner | undefined,

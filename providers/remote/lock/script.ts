@@ -15,9 +15,10 @@ is_free() { [ ! -e ${lockPath} ] || ( flock -n 8 ) 8<${lockPath}; }
 line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
 
 /**
- * Takes the lock and answers `locked`, then a blank line for each `.` that it gets. It frees the lock at the end of its input, or so many
- * seconds after the last `.`. Nothing that it starts keeps the lock, so that it ends with this shell. Only root may open the file:
- * whoever can open it can lock it. If another run has the lock, the answer is `held` and that run's line.
+ * Takes the lock and answers `locked`, then a blank line for each `.` that it gets. It frees the lock at the end of its
+ * input, or so many seconds after the last `.`. Nothing that it starts keeps the lock, so that it ends with this shell.
+ * Only root may open the file: whoever can open it can lock it. If another run has the lock, the answer is `held` and
+ * that run's line.
  */
 export const takeLockScript = (owner: string, seconds = freedAfter): string => `umask 077; ${startFunction}
 ${sh`exec 9>>${lockPath} || exit 1
@@ -42,9 +43,9 @@ ss -tanpo 2>/dev/null | grep sshd | sed 's/^/sock /'
 exit 0`;
 
 /**
- * Ends exactly these processes, if the line is still the same and each of them is still the same process with the file open. Prints
- * `free`, `changed` (nothing was done), `cleared` or `stuck` (10 s after KILL). The file stays: if it were deleted while it is locked,
- * the next run could lock a new one.
+ * Ends exactly these processes, if the line is still the same and each of them is still the same process with the file
+ * open. Prints `free`, `changed` (nothing was done), `cleared` or `stuck` (10 s after KILL). The file stays: if it were
+ * deleted while it is locked, the next run could lock a new one.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
   const all = (join: string, forHolder: (holder: LockHolder) => string) => holders.map(forHolder).join(join);

@@ -57,8 +57,8 @@ function holdersOf(stdout: string, named: LockHolder | undefined): (LockHolder &
 }
 
 /**
- * The connection of an sshd among the ancestors: `ESTAB 0 0 10.0.0.1:22 10.0.0.9:4711 users:(("sshd",pid=7,fd=4)) timer:(…)`; older ones
- * write `("sshd",7,4)`.
+ * The connection of an sshd among the ancestors: `ESTAB 0 0 10.0.0.1:22 10.0.0.9:4711 users:(("sshd",pid=7,fd=4))
+ * timer:(…)`; older ones write `("sshd",7,4)`.
  */
 function linkOf(stdout: string, holders: readonly LockHolder[]): HolderConnection | undefined {
   const kin = new Set(

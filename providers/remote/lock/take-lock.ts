@@ -1,6 +1,7 @@
 /**
- * One run at a time works on a cluster. It holds a `flock` on every master that stays, through an open SSH channel. A host frees the lock
- * when the channel closes, or 60 s after the last byte from us; and we change nothing unless every host has just answered.
+ * One run at a time works on a cluster. It holds a `flock` on every master that stays, through an open SSH channel. A
+ * host frees the lock when the channel closes, or 60 s after the last byte from us; and we change nothing unless every
+ * host has just answered.
  */
 import { ownCommand } from "../../text/own-command.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -34,7 +35,8 @@ interface HostLock {
 }
 
 /**
- * Takes the lock on every host, or on none. Every run takes them in the order of their addresses, so that two runs never wait for each other.
+ * Takes the lock on every host, or on none. Every run takes them in the order of their addresses, so that two runs
+ * never wait for each other.
  * @throws Refusal that says who holds it, from where and since when
  */
 export async function lockAll(hosts: readonly RemoteHost[], run: string, times: LockTimes = usualTimes): Promise<Lock> {
@@ -90,7 +92,8 @@ export class Lock {
   }
 
   /**
-   * Asked before each command is sent. What was permitted may be sent long after: the machine slept, or the command waited for its turn.
+   * Asked before each command is sent. What was permitted may be sent long after: the machine slept, or the command
+   * waited for its turn.
    * @param decided when it was decided to send it
    * @returns undefined = it may be sent; else what to wait for, which rejects when it may not
    */

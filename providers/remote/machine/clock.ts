@@ -5,8 +5,8 @@ export const waitSeconds = (seconds: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, seconds * 1000));
 
 /**
- * By two clocks, since neither is enough: the wall clock may be set, and the time since the boot, which counts a sleep too, stands still
- * while a virtual machine is paused.
+ * By two clocks, since neither is enough: the wall clock may be set, and the time since the boot, which counts a sleep
+ * too, stands still while a virtual machine is paused.
  */
 export interface Moment {
   readonly wall: number;

@@ -2,8 +2,8 @@
 import { messageOf } from "../../text/refusal.ts";
 
 /**
- * Does each piece of work, at most `atOnce` at a time; the next begins as soon as one has ended. After a failure none begins any more, and those that
- * run are waited for: on return nothing runs.
+ * Does each piece of work, at most `atOnce` at a time; the next begins as soon as one has ended. After a failure none
+ * begins any more, and those that run are waited for: on return nothing runs.
  * @returns what they gave, in the order of the work
  * @throws what failed; an AggregateError with every message when several did
  */

@@ -5,8 +5,9 @@ import { connect } from "node:net";
 const address = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
 
 /**
- * What is printed after the engine died goes into a broken pipe. If nobody handled that error here, Pulumi's own handler would print it,
- * which fails again: for ever, at full speed (seen: 2.7 GB after 2 minutes, with the lock held).
+ * What is printed after the engine died goes into a broken pipe. If nobody handled that error here, Pulumi's own
+ * handler would print it, which fails again: for ever, at full speed (seen: 2.7 GB after 2 minutes, with the lock
+ * held).
  */
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
 

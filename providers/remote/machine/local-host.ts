@@ -1,6 +1,6 @@
 /**
- * The machine that runs pulumi, used like a host: the same scripts, the same errors. Each script has its own process group, so that all
- * it started can be ended.
+ * The machine that runs pulumi, used like a host: the same scripts, the same errors. Each script has its own process
+ * group, so that all it started can be ended.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { commandSent, faultsWithoutLink, withCommandFault } from "../fault-injection/inject.ts";

@@ -109,8 +109,8 @@ export type EntryContent =
   RunBegins | RunEnds | ResourceEnds | StepBegins | StepEnds | CommandBegins | CommandEnds | HostNote | Gap;
 
 /**
- * A line of the record: when, by which run, and what. `after`: the seal of the run's line before it, so that no line can be altered alone; its first line has
- * none, nor has any of a version that did not write them.
+ * A line of the record: when, by which run, and what. `after`: the seal of the run's line before it, so that no line
+ * can be altered alone; its first line has none, nor has any of a version that did not write them.
  */
 export type RecordEntry = { readonly at: string; readonly run: string; readonly after?: string } & EntryContent;
 

@@ -8,8 +8,8 @@ const journalTag = "openshift-masters";
 const patience = 5;
 
 /**
- * Writes the lines without any effect on the script behind it: it leaves no variable, takes no input, and its exit code does not count.
- * A failure shows only in a line of stderr that begins with `mark`.
+ * Writes the lines without any effect on the script behind it: it leaves no variable, takes no input, and its exit code
+ * does not count. A failure shows only in a line of stderr that begins with `mark`.
  * @param lines each of at most `longestInJournal` bytes
  */
 export const journalScript = (lines: readonly string[], mark: string): string =>
@@ -28,7 +28,8 @@ export function journalFlaw(stderr: string, mark: string): { flaw: string | unde
 }
 
 /**
- * Prints the lines that a host still has: of runs whose id begins so, or of all. Where the journal does not outlive a restart, as on RHEL 7, rsyslog's files have them.
+ * Prints the lines that a host still has: of runs whose id begins so, or of all. Where the journal does not outlive a
+ * restart, as on RHEL 7, rsyslog's files have them.
  * @param most bytes that are printed, of the newest
  */
 export const readJournalScript = (run: string, most: number): string =>

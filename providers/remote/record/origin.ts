@@ -36,8 +36,8 @@ const ownFolder = join(import.meta.dirname, "../../..", isCheckout ? "." : "..")
 const programFiles = [".", ":(exclude,glob)Pulumi.*.yaml"];
 
 /**
- * The git commit, with `+changes` where the program's files differ from it; the version where there is no work tree of its own, or git
- * fails.
+ * The git commit, with `+changes` where the program's files differ from it; the version where there is no work tree of
+ * its own, or git fails.
  */
 export async function programVersion(folder: string = ownFolder): Promise<string> {
   const [top, commit] = (await git(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];

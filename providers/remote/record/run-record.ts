@@ -1,6 +1,7 @@
 /**
- * The record of a run. Each thing is written down before it is done, so that a killed run shows in it. Only a run that changes something
- * has one. When a line cannot be written, that is reported at once; the step in hand goes on, and no other is begun.
+ * The record of a run. Each thing is written down before it is done, so that a killed run shows in it. Only a run that
+ * changes something has one. When a line cannot be written, that is reported at once; the step in hand goes on, and no
+ * other is begun.
  */
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";

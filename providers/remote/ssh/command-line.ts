@@ -11,8 +11,8 @@ export interface Wrapping {
 }
 
 /**
- * The host's own `timeout` bounds the command even when the connection is gone, the user may not signal what sudo started,
- * or sshd knows no signals (before 7.9: RHEL 7). Without coreutils there is only the deadline on our side.
+ * The host's own `timeout` bounds the command even when the connection is gone, the user may not signal what sudo
+ * started, or sshd knows no signals (before 7.9: RHEL 7). Without coreutils there is only the deadline on our side.
  */
 const endedByHost = `command -v timeout >/dev/null 2>&1 && exec timeout -k 5 "$0" /bin/sh -c "$s"; `;
 
@@ -31,8 +31,9 @@ const misleadingVariables = [
 const commandEnvironment = `unset ${misleadingVariables.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
 
 /**
- * The command line for a script of POSIX sh. The user's login shell, which reads it first, may be anything: csh minds `!` and
- * newlines inside quotes, fish takes backslashes in them for escapes. So the script travels as `printf %b` octal.
+ * The command line for a script of POSIX sh. The user's login shell, which reads it first, may be anything: csh minds
+ * `!` and newlines inside quotes, fish takes backslashes in them for escapes. So the script travels as `printf %b`
+ * octal.
  */
 export function sshCommandLine(script: string, wrapping: Wrapping): string {
   const boot = `${commandEnvironment}s=$(printf %b "$1"); ${wrapping.deadline === undefined ? "" : endedByHost}exec /bin/sh -c "$s"`;

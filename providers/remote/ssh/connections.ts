@@ -1,6 +1,6 @@
 /**
- * The hosts, through SSH: one connection each, opened when first needed, shared by everyone, opened anew after it was lost.
- * Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
+ * The hosts, through SSH: one connection each, opened when first needed, shared by everyone, opened anew after it was
+ * lost. Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
  */
 import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";

@@ -52,9 +52,10 @@ export function startCommand(connection: SshConnection, command: string, patienc
 }
 
 /**
- * Ends a command that is no longer wanted: TERM, a second later KILL, and the channel closed. Resolves when it has ended, or
- * the second is over. The signals are a courtesy: sshd passes none on before 7.9 (RHEL 7), nor for root, nor to what sudo started,
- * nor does ssh2 after the end of input. `timeout` on the host (see command-line.ts) is what counts.
+ * Ends a command that is no longer wanted: TERM, a second later KILL, and the channel closed. Resolves when it has
+ * ended, or the second is over. The signals are a courtesy: sshd passes none on before 7.9 (RHEL 7), nor for root, nor
+ * to what sudo started, nor does ssh2 after the end of input. `timeout` on the host (see command-line.ts) is what
+ * counts.
  */
 export function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
   // Nobody reads on; unread output would keep the channel from ending.

@@ -1,4 +1,7 @@
-/** Hashes as etcdctl prints them, the script of a round, and what is made of the answers. The round itself: `tests/etcd-membership/look.test.ts`. */
+/**
+ * Hashes as etcdctl prints them, the script of a round, and what is made of the answers. The round itself:
+ * `tests/etcd-membership/look.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";

@@ -13,7 +13,10 @@ import { refusalTexts } from "../../../providers/text/refusal.ts";
 
 const BOTH = ["below-three-masters", "even-members"];
 
-/** `"a* b c! d?"`: `*` leader, `!` unhealthy, `?` unstarted, `~` alarm, `^` learner, `-` far behind; `=3.3.1` its version. */
+/**
+ * `"a* b c! d?"`: `*` leader, `!` unhealthy, `?` unstarted, `~` alarm, `^` learner, `-` far behind; `=3.3.1` its
+ * version.
+ */
 function cluster(picture: string): ObservedMember[] {
   return picture.split(" ").map((word, index) => ({
     name: word.replace(/=.*/, "").replace(/\W/g, ""),
@@ -197,8 +200,8 @@ test("random histories: asked again before each removal, quorum is never lost, n
 });
 
 /**
- * Written apart from the code under test, by counting votes and not by a formula: the least number that is more than half; then one
- * more member fails as long as that number of votes is still there.
+ * Written apart from the code under test, by counting votes and not by a formula: the least number that is more than
+ * half; then one more member fails as long as that number of votes is still there.
  */
 function modelOf(members: readonly ObservedMember[]): QuorumState {
   const votes = members.filter((each) => !each.learner);

@@ -1,4 +1,5 @@
-// What real etcdctls printed (lab/record-etcd.ts), read by every parser: the two streams apart, and together as a probe gets them.
+// What real etcdctls printed (lab/record-etcd.ts), read by every parser: the two streams apart, and together as a probe
+// gets them.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";

@@ -1,4 +1,7 @@
-/** What `balancerFacts` makes of a probe's parts: which files haproxy reads, whether it has read our last edit, and who it is. */
+/**
+ * What `balancerFacts` makes of a probe's parts: which files haproxy reads, whether it has read our last edit, and who
+ * it is.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type BalancerFacts, balancerFacts } from "../../../providers/openshift/haproxy/facts.ts";

@@ -1,4 +1,7 @@
-/** Forms of haproxy.cfg as they are found in front of clusters, and what each editor must make of them; the files are in `fixtures/haproxy/forms`. */
+/**
+ * Forms of haproxy.cfg as they are found in front of clusters, and what each editor must make of them; the files are in
+ * `fixtures/haproxy/forms`.
+ */
 import { readFileSync } from "node:fs";
 import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
 

@@ -63,7 +63,9 @@ export function restoreServers(
   return { text: textOfOnlyFile(after), restored: restored.map(placeIn) };
 }
 
-/** `previous` as it comes back into what was left of it: if its last line had no end, it has that of the line above now. */
+/**
+ * `previous` as it comes back into what was left of it: if its last line had no end, it has that of the line above now.
+ */
 export const endedAs = (left: string, previous: string): string =>
   previous.endsWith("\n") ? previous : previous + (/\r?\n$/.exec(left)?.[0] ?? "");
 

@@ -1,4 +1,7 @@
-/** The probe of a load balancer, run by real shells on a played host: what it reads of a running haproxy's command line and files. */
+/**
+ * The probe of a load balancer, run by real shells on a played host: what it reads of a running haproxy's command line
+ * and files.
+ */
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { createServer } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * Every form of haproxy.cfg, asked of a real haproxy: it takes the file, and what the editors make of it. Nothing is started: `haproxy -c` reads and ends.
- * The binary is the PATH's, or the one that OPENSHIFT_MASTERS_TEST_HAPROXY names.
+ * Every form of haproxy.cfg, asked of a real haproxy: it takes the file, and what the editors make of it. Nothing is
+ * started: `haproxy -c` reads and ends. The binary is the PATH's, or the one that OPENSHIFT_MASTERS_TEST_HAPROXY names.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -45,7 +45,10 @@ function throwAwayCertificate(): void {
   writeFileSync(join(formsCopy, "api.pem"), Buffer.concat([readFileSync(certificate), readFileSync(key)]));
 }
 
-/** The file's meaning is kept; what this machine lacks (certificates, the user haproxy) and 2.6 no longer reads (an address behind a section's name) is put another way. */
+/**
+ * The file's meaning is kept; what this machine lacks (certificates, the user haproxy) and 2.6 no longer reads (an
+ * address behind a section's name) is put another way.
+ */
 function forThisMachine(text: string): string {
   return text
     .replaceAll("/etc/haproxy/", `${formsCopy}/`)
@@ -59,7 +62,10 @@ interface CheckAnswer {
 }
 const answers = new Map<string, CheckAnswer>();
 
-/** What `haproxy -c` says with `text` in the form's place; several forms share a file, and each text is asked about once. */
+/**
+ * What `haproxy -c` says with `text` in the form's place; several forms share a file, and each text is asked about
+ * once.
+ */
 function checkForm(form: Form, text: string): CheckAnswer {
   const key = `${form.file}\n${text}`;
   const answer = answers.get(key) ?? runHaproxyCheck(form, text);

@@ -1,6 +1,7 @@
 /**
- * What is run on a load balancer, by real shells on a played host: systemctl, ss, ps, curl and socat are fakes, because there is no haproxy that runs as a unit
- * here, and the clock is one that `sleep` moves, so that a minute costs nothing. The lab's tests run the same scripts on hosts that have all of it.
+ * What is run on a load balancer, by real shells on a played host: systemctl, ss, ps, curl and socat are fakes, because
+ * there is no haproxy that runs as a unit here, and the clock is one that `sleep` moves, so that a minute costs
+ * nothing. The lab's tests run the same scripts on hosts that have all of it.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

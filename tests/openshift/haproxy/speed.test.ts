@@ -32,7 +32,10 @@ const mark = (line: string): string =>
 const linesWithout = (part: string): string[] => lines.filter((line) => !line.includes(part));
 const joinedLines = (some: readonly string[]): string => some.map((line) => `${line}\n`).join("");
 
-/** Milliseconds: several times what it takes, since machines differ; whatever grows faster than the file takes more by far. */
+/**
+ * Milliseconds: several times what it takes, since machines differ; whatever grows faster than the file takes more by
+ * far.
+ */
 describe("20,000 lines", () => {
   const knownLines = knownLinesOf(unread(longFiles), [leaving, ...hosts]);
   const lost = [

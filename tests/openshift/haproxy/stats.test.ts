@@ -1,4 +1,7 @@
-/** What `statsOf` makes of the statistics of real haproxies in every state a removal goes through; where the files come from: fixtures/haproxy/README.md. */
+/**
+ * What `statsOf` makes of the statistics of real haproxies in every state a removal goes through; where the files come
+ * from: fixtures/haproxy/README.md.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";

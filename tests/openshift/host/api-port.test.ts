@@ -1,4 +1,6 @@
-/** Where a master's API listens: as its configuration says it, in every form of YAML that people and OpenShift write. */
+/**
+ * Where a master's API listens: as its configuration says it, in every form of YAML that people and OpenShift write.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

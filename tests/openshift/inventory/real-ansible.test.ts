@@ -1,6 +1,7 @@
 /**
- * Our reading of inventories beside Ansible's own, before and after an edit: the same hosts, groups, order and typed variables, and what the one refuses the other does
- * not take. Nothing is run: Ansible's library reads the texts in one process.
+ * Our reading of inventories beside Ansible's own, before and after an edit: the same hosts, groups, order and typed
+ * variables, and what the one refuses the other does not take. Nothing is run: Ansible's library reads the texts in one
+ * process.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,7 @@
-/** An inventory is read once for all planners and checks; a copy of the facts with another text says what that text says. */
+/**
+ * An inventory is read once for all planners and checks; a copy of the facts with another text says what that text
+ * says.
+ */
 import assert from "node:assert/strict";
 import { Session } from "node:inspector";
 import { describe, it } from "node:test";

@@ -1,4 +1,7 @@
-/** When certificates end: the question by the real sh, the reader, and what Preflight makes of it is in `etcd-membership/health.test.ts`. */
+/**
+ * When certificates end: the question by the real sh, the reader, and what Preflight makes of it is in
+ * `etcd-membership/health.test.ts`.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { rmSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** Every kind of fault over a real sshd: what the host did, and what is said here. Those that kill do so in a process of their own. */
+/**
+ * Every kind of fault over a real sshd: what the host did, and what is said here. Those that kill do so in a process of
+ * their own.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import {

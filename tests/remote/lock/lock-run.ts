@@ -1,4 +1,6 @@
-/** Runs that want the lock, each in a process of its own (see `lock-runner.ts`), and a link that can become half-open. */
+/**
+ * Runs that want the lock, each in a process of its own (see `lock-runner.ts`), and a link that can become half-open.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { type AddressInfo, createServer, connect, type Socket } from "node:net";
 import { join } from "node:path";

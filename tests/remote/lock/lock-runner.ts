@@ -1,6 +1,6 @@
 /**
- * A run in a process of its own, which takes the lock on masters and then does what its standard input says, a word a line; each answer is a line of JSON.
- * Arguments: the engine's address or `-`, and an Order as JSON.
+ * A run in a process of its own, which takes the lock on masters and then does what its standard input says, a word a
+ * line; each answer is a line of JSON. Arguments: the engine's address or `-`, and an Order as JSON.
  */
 import { createInterface } from "node:readline";
 import { type Lock, type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";

@@ -1,4 +1,6 @@
-/** The lock on real sshds, each a master with a /run/lock of its own; runs in processes of their own where it matters. */
+/**
+ * The lock on real sshds, each a master with a /run/lock of its own; runs in processes of their own where it matters.
+ */
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { after, afterEach, before, describe, it } from "node:test";

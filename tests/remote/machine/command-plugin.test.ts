@@ -1,4 +1,7 @@
-/** The plugin of @pulumi/command, looked for in folders made here: the plugin itself cannot be had where this was written. */
+/**
+ * The plugin of @pulumi/command, looked for in folders made here: the plugin itself cannot be had where this was
+ * written.
+ */
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

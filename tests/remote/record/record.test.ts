@@ -1,4 +1,7 @@
-/** The record of a run against a real sshd: `logger` is a shim first on its PATH that writes into a file; the lab has a journald. */
+/**
+ * The record of a run against a real sshd: `logger` is a shim first on its PATH that writes into a file; the lab has a
+ * journald.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,4 +1,6 @@
-/** A run to be killed: does a step, begins another on the host, says so, and waits. Arguments: archive, SSH settings. */
+/**
+ * A run to be killed: does a step, begins another on the host, says so, and waits. Arguments: archive, SSH settings.
+ */
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { RecordingRun } from "./recorder.ts";
 

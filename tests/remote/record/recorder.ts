@@ -1,4 +1,7 @@
-/** A host whose journal is a file: `logger` there is a script of this name, first on the PATH of a real sshd. And a run's record beside it. */
+/**
+ * A host whose journal is a file: `logger` there is a script of this name, first on the PATH of a real sshd. And a
+ * run's record beside it.
+ */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

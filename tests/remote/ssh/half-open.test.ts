@@ -1,4 +1,7 @@
-/** A link that is half open: it carries nothing any more, and nobody closes it. A real sshd behind a proxy that stops forwarding. */
+/**
+ * A link that is half open: it carries nothing any more, and nobody closes it. A real sshd behind a proxy that stops
+ * forwarding.
+ */
 import assert from "node:assert/strict";
 import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";
 import { after, before, test } from "node:test";

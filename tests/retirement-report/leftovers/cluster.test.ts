@@ -1,4 +1,7 @@
-/** The look at the cluster's objects, by the real sh with an `oc` that prints what the real one printed; and the reader on hostile answers. */
+/**
+ * The look at the cluster's objects, by the real sh with an `oc` that prints what the real one printed; and the reader
+ * on hostile answers.
+ */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/retirement-report/leftovers/cluster.ts";

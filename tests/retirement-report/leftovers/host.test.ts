@@ -1,4 +1,7 @@
-/** The look at one host, by the real sh over a tree of a host's files, with neighbours that must not be found; and the reader on hostile answers. */
+/**
+ * The look at one host, by the real sh over a tree of a host's files, with neighbours that must not be found; and the
+ * reader on hostile answers.
+ */
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, it } from "node:test";

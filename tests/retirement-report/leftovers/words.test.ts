@@ -1,4 +1,6 @@
-/** How a host is named in a text: the words are tried with JavaScript and with the real grep, which must say the same. */
+/**
+ * How a host is named in a text: the words are tried with JavaScript and with the real grep, which must say the same.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";

@@ -13,7 +13,8 @@ export interface HostPattern {
 }
 
 /**
- * Takes the port off: `host:22`, `m[1:3]:22`, `[fd00::1]:22`. What is no host name or address keeps it, as with Ansible.
+ * Takes the port off: `host:22`, `m[1:3]:22`, `[fd00::1]:22`. What is no host name or address keeps it, as with
+ * Ansible.
  * @throws RangeError for a range that cannot be understood
  */
 export function readHostPattern(word: string): HostPattern {

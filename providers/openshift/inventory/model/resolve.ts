@@ -1,6 +1,6 @@
 /**
- * What an inventory means to Ansible: every host with all its groups and its merged variables.
- * Variables: `all`, then the other groups by depth, `ansible_group_priority` and name, then the host's own; the last wins.
+ * What an inventory means to Ansible: every host with all its groups and its merged variables. Variables: `all`, then
+ * the other groups by depth, `ansible_group_priority` and name, then the host's own; the last wins.
  */
 import { Refusal } from "../../../text/refusal.ts";
 import type { GroupChild, Inventory, VariableValue, Variables } from "./inventory.ts";

@@ -1,7 +1,7 @@
 /**
- * Puts a host back into a YAML inventory, by undoing its removal. The host is taken out of the former file, and each change that
- * this makes is made the other way round in the present file, at the lines with the same keys. So a pair, a range, a flow mapping and
- * an anchor come back byte for byte.
+ * Puts a host back into a YAML inventory, by undoing its removal. The host is taken out of the former file, and each
+ * change that this makes is made the other way round in the present file, at the lines with the same keys. So a pair, a
+ * range, a flow mapping and an anchor come back byte for byte.
  */
 import { alignLines } from "../../../text/align-lines.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../../text/lines.ts";

@@ -18,8 +18,9 @@ import type { MasterFacts } from "../../../openshift/master/facts.ts";
 import { unlessRefused } from "../../../text/refusal.ts";
 
 /**
- * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters' APIs. `endpoint`: of the kubernetes service.
- * `masters`, `etcd`: groups of the inventory; `new`: its groups of hosts that are being added. `client-url`, `initial-cluster`: text in the files of the masters that stay.
+ * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters'
+ * APIs. `endpoint`: of the kubernetes service. `masters`, `etcd`: groups of the inventory; `new`: its groups of hosts
+ * that are being added. `client-url`, `initial-cluster`: text in the files of the masters that stay.
  */
 export type SightingPlace =
   "member" | "node" | "server" | "endpoint" | "masters" | "etcd" | "new" | "client-url" | "initial-cluster";

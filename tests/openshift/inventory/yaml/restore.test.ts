@@ -1,4 +1,7 @@
-/** A host comes back into a YAML inventory: to the byte where nothing else happened, in its place where something did, else not at all. */
+/**
+ * A host comes back into a YAML inventory: to the byte where nothing else happened, in its place where something did,
+ * else not at all.
+ */
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, it } from "node:test";

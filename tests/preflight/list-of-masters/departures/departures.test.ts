@@ -1,4 +1,7 @@
-/** Who leaves, over several `up`s of an imaginary site: machines, names and addresses of masters that left are used again. */
+/**
+ * Who leaves, over several `up`s of an imaginary site: machines, names and addresses of masters that left are used
+ * again.
+ */
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { resourceChain } from "../../../../providers/chain.ts";

@@ -1,4 +1,7 @@
-/** States in which commits 3785390 and ede7d90 remember a retired master, as they wrote them on the lab: the master is over for them too. */
+/**
+ * States in which commits 3785390 and ede7d90 remember a retired master, as they wrote them on the lab: the master is
+ * over for them too.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

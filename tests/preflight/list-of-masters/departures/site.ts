@@ -1,6 +1,7 @@
 /**
- * An imaginary site: machines at addresses, and a cluster of some of them. It answers the program's own looks, does what steps would do, and tells whom a step strikes. Texts
- * are those of `change/world.ts`, with the names, addresses and ids of the machines that are there.
+ * An imaginary site: machines at addresses, and a cluster of some of them. It answers the program's own looks, does
+ * what steps would do, and tells whom a step strikes. Texts are those of `change/world.ts`, with the names, addresses
+ * and ids of the machines that are there.
  */
 import { createHash } from "node:crypto";
 import { editsOfStep } from "../../../../providers/change/show.ts";
@@ -21,7 +22,10 @@ import {
   runningService,
 } from "../../../change/world.ts";
 
-/** Where the cluster has a master, in the order in which a retirement takes it out; flannel's file of each host names it besides. */
+/**
+ * Where the cluster has a master, in the order in which a retirement takes it out; flannel's file of each host names it
+ * besides.
+ */
 const touchedPlaces = ["pools", "api", "member", "config", "node", "inventory"] as const;
 type TouchedPlace = (typeof touchedPlaces)[number] | `flannel on ${string}`;
 

@@ -1,4 +1,7 @@
-/** A stack on an imaginary site: several `up`s share its state. The program's own checks, looks and plans run as the engine calls them; what a plan says is done on the site. */
+/**
+ * A stack on an imaginary site: several `up`s share its state. The program's own checks, looks and plans run as the
+ * engine calls them; what a plan says is done on the site.
+ */
 import type { Judgement } from "../../../../providers/change/judgement.ts";
 import type { LookAccess } from "../../../../providers/change/look-access.ts";
 import type { Step } from "../../../../providers/change/step.ts";
@@ -145,7 +148,9 @@ export class Stack {
     return copy;
   }
 
-  /** The same state as commits 3785390 and ede7d90 wrote it: with everybody who ever left, and not who is still leaving. */
+  /**
+   * The same state as commits 3785390 and ede7d90 wrote it: with everybody who ever left, and not who is still leaving.
+   */
   asReleased(): Stack {
     const copy = this.copy();
     for (const { inputs, outputs } of Object.values(copy.#state))
@@ -230,7 +235,8 @@ export class Stack {
   }
 
   /**
-   * The machines that may be struck: whose lines were deleted; without a state those that a run with another one has begun with. None that is declared, in whatever role.
+   * The machines that may be struck: whose lines were deleted; without a state those that a run with another one has
+   * begun with. None that is declared, in whatever role.
    */
   #meantBy({ masters, nodes, loadBalancers, etcd }: Configuration): Set<SiteMachine> {
     const declared = new Set([masters, nodes, loadBalancers, etcd].flatMap((hosts) => Object.values(hosts ?? {})));

@@ -1,4 +1,7 @@
-/** Whatever happened before, no step strikes a host that is declared, and none is done on a host that the state does not know to be the one that leaves. */
+/**
+ * Whatever happened before, no step strikes a host that is declared, and none is done on a host that the state does not
+ * know to be the one that leaves.
+ */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import fc from "fast-check";

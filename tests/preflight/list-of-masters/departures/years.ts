@@ -1,4 +1,7 @@
-/** Years of an imaginary cluster, in which people do what people do: hosts go, come back as something else, are renamed, forgotten, and states get lost. */
+/**
+ * Years of an imaginary cluster, in which people do what people do: hosts go, come back as something else, are renamed,
+ * forgotten, and states get lost.
+ */
 import fc from "fast-check";
 import { resourceChain } from "../../../../providers/chain.ts";
 import { type SiteMachine, Site } from "./site.ts";

@@ -1,4 +1,7 @@
-/** Masters that left, and that the cluster names again: told with the remedy, or refused where etcd has them; never touched. */
+/**
+ * Masters that left, and that the cluster names again: told with the remedy, or refused where etcd has them; never
+ * touched.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../../../providers/change/world.ts";

@@ -1,4 +1,7 @@
-/** Adoption without a state, with a master that nobody declares: whole, half retired in every way there is, or something else altogether. */
+/**
+ * Adoption without a state, with a master that nobody declares: whole, half retired in every way there is, or something
+ * else altogether.
+ */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KeptFile, UndeclaredFacts } from "../../../../providers/change/undeclared-facts.ts";
@@ -44,7 +47,9 @@ const retirement = changeWithout(4, [3]);
 /** Three are declared, and there is no state. */
 const adoption = (acknowledge: readonly string[] = []): Change => changeWithout(3, [], acknowledge);
 
-/** What a host shows once the steps of a planner are done; what a load balancer's edit replaces is kept beside the file. */
+/**
+ * What a host shows once the steps of a planner are done; what a load balancer's edit replaces is kept beside the file.
+ */
 function carriedOut(world: World, plan: Planner, change: Change): World {
   let state = world;
   for (let rounds = 0; rounds < 20; rounds += 1) {

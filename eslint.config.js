@@ -10,7 +10,7 @@ const effectful = [
   "providers/chain.ts",
 ];
 /** What the engine is told, and how it calls. */
-const engineSide = ["providers/{dynamic,runtime}.ts", "providers/lifecycle/{lifecycle,provider}.ts"];
+const engineSide = ["providers/{dynamic,runtime}.ts", "providers/lifecycle/{plan-apply-resume,provider}.ts"];
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",

@@ -825,7 +825,7 @@ describe("several leave: the dead before the living, the leader last", () => {
     count: number,
     leaving: number[],
     leader: number,
-    so: (world: World) => World,
+    state: (world: World) => World,
     order: number[],
   ][] = [
     ["all well", 6, [1, 2, 4], 0, (world) => world, [1, 2, 4]],

@@ -8,7 +8,8 @@ import { declaredResources } from "../../providers/lifecycle/declared-resources.
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { addressesOf, allWithRole } from "../../providers/openshift/host/roles.ts";
-import { etcdNow, outlineOf, standingNow } from "../../providers/pages/outline.ts";
+import { etcdNow, standingNow } from "../../providers/pages/cluster-standing.ts";
+import { outlineOf } from "../../providers/pages/outline.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import type { Settings } from "../../providers/settings.ts";

@@ -6,7 +6,7 @@ import { stepLabel } from "../change/show.ts";
 import type { Step, Steps } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { mastersOutOfPools } from "../master-config/plan.ts";
-import { standingNow } from "../pages/outline.ts";
+import { standingNow } from "../pages/cluster-standing.ts";
 import { runWithFaults } from "../remote/fault-injection/inject.ts";
 import { Harm } from "../remote/host/errors.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";

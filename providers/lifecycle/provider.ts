@@ -3,8 +3,8 @@
  * out of its diffs; the rest of the program, and states of the first releases, have the plain names.
  */
 import type * as pulumi from "@pulumi/pulumi";
-import { Lifecycle } from "./lifecycle.ts";
 import { leavingKeys } from "./outcome.ts";
+import { Lifecycle } from "./plan-apply-resume.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
 

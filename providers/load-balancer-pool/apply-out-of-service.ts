@@ -3,20 +3,20 @@ import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { tellScript } from "../openshift/haproxy/scripts.ts";
 import {
+  acknowledgedSections,
   canSetState,
-  serviceEdits,
   identityAtBalancer,
-  switchableLines,
   peersOf,
   runtimeCommand,
-  acknowledgedSections,
+  serviceEdits,
+  switchableLines,
 } from "../openshift/haproxy/switch.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { messageOf } from "../text/refusal.ts";
 import { drainServers } from "./apply-drain.ts";
-import { expectServers, editLoadProve, loadAndProve } from "./apply-load.ts";
-import { lookAtBalancer, awaitOthersUp } from "./look.ts";
+import { editLoadProve, expectServers, loadAndProve } from "./apply-edit-and-reload.ts";
+import { awaitOthersUp, lookAtBalancer } from "./look.ts";
 
 /** Takes a master out of all haproxies: one by one where that needs a reload, then all drain at the same time. */
 export async function takeOutOfPools(

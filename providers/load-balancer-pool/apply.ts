@@ -1,8 +1,8 @@
 /** Takes the leaving masters out of the pools of one haproxy. */
 import type { StepContext } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { undrainServers, drainServers } from "./apply-drain.ts";
-import { expectServers, editLoadProve } from "./apply-load.ts";
+import { drainServers, undrainServers } from "./apply-drain.ts";
+import { editLoadProve, expectServers } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp } from "./look.ts";
 
 /** Drops servers: drains them where that is possible, then edits, loads and proves, or puts everything back. */

@@ -5,7 +5,8 @@ import { diffInStep, editsOfStep } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
-import { type Outline, type OutlinePart, type Plan, etcdNow, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { etcdNow } from "./cluster-standing.ts";
+import { type Outline, type OutlinePart, type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
 
 const anyText = z.string();
 const anyTexts = z.array(anyText);

@@ -3,11 +3,11 @@
  * `credentials: destroy` an update first destroys those that an off-host archive holds; otherwise it changes nothing.
  * delete forgets. It never destroys backups, etcd's data or ssh keys.
  */
-import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { proveCluster } from "../cluster-proof/apply.ts";
 import { planProof } from "../cluster-proof/plan.ts";
+import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { hostsInBrief } from "../pages/outline.ts";
-import { destroyCredentials } from "./apply-destroy.ts";
+import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { reportRetirement } from "./apply.ts";
 import { planReport } from "./plan.ts";
 

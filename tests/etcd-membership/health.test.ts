@@ -73,7 +73,7 @@ function assertSentences(found: readonly string[] = [], sentences: readonly RegE
 
 const renew =
   "renew etcd's certificates first \\(openshift-ansible's playbooks/openshift-etcd/redeploy-certificates\\.yml\\)$";
-const cases: [what: string, so: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
+const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
   ["a healthy cluster that nobody counted", world, [], [], []],
   ["a healthy cluster", withSurvey(), [], [], []],
   [
@@ -235,7 +235,7 @@ describe("etcd's health", () => {
     { 1: surveyedMember(1, { hash: "78" }), 2: surveyedMember(2, { dead: "refused" }) },
     withCertificateEnd(-day, "peer", 1),
   );
-  const idle: [what: string, so: World, of: Change][] = [
+  const idle: [what: string, state: World, of: Change][] = [
     ["nobody leaves", sick, changeWithout(4, [])],
     [
       "the member that leaves is gone already",
@@ -253,7 +253,7 @@ describe("etcd's health", () => {
 });
 
 describe("every reason not to remove a member now", () => {
-  const reasons: [what: string, so: World, sentences: RegExp[]][] = [
+  const reasons: [what: string, state: World, sentences: RegExp[]][] = [
     ["a survivor that is sick", ailing(1), [/survivor master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/]],
     [
       "nobody who can be asked",

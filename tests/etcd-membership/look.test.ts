@@ -289,7 +289,7 @@ describe("the part of the world", () => {
     const { survey } = await through({});
     assert.deepEqual(survey, { unknown: `${second} does not answer` });
   });
-  const idle: [what: string, so: World, of: Change][] = [
+  const idle: [what: string, state: World, of: Change][] = [
     ["nobody leaves", world, changeWithout(4, [])],
     ["the member is gone already", withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })), change],
     ["nobody could say who is a member", withEtcd(world, { healthy: false }), change],

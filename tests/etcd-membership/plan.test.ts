@@ -52,7 +52,7 @@ interface PlanCase {
   readonly count: number;
   readonly leaving: readonly number[];
   readonly leader?: number;
-  readonly so?: readonly ((world: World) => World)[];
+  readonly arrange?: readonly ((world: World) => World)[];
   readonly purge?: boolean;
   readonly steps: readonly string[];
 }
@@ -66,7 +66,7 @@ const cases: readonly PlanCase[] = [
     count: 4,
     leaving: [3],
     leader: 3,
-    so: [four],
+    arrange: [four],
     steps: ["move master-3", byZero(3), "off master-3"],
   },
   {
@@ -74,7 +74,7 @@ const cases: readonly PlanCase[] = [
     count: 4,
     leaving: [3],
     leader: 3,
-    so: [three],
+    arrange: [three],
     steps: ["stop master-3", byZero(3)],
   },
   {
@@ -82,7 +82,7 @@ const cases: readonly PlanCase[] = [
     count: 3,
     leaving: [2],
     leader: 2,
-    so: [three],
+    arrange: [three],
     steps: ["stop master-2", byZero(2)],
   },
   {
@@ -90,7 +90,7 @@ const cases: readonly PlanCase[] = [
     count: 2,
     leaving: [1],
     leader: 1,
-    so: [three],
+    arrange: [three],
     steps: [byZero(1), "off master-1"],
   },
   {
@@ -98,7 +98,7 @@ const cases: readonly PlanCase[] = [
     count: 2,
     leaving: [1],
     leader: 1,
-    so: [four],
+    arrange: [four],
     steps: ["move master-1", byZero(1), "off master-1"],
   },
   {
@@ -106,7 +106,7 @@ const cases: readonly PlanCase[] = [
     count: 4,
     leaving: [3],
     leader: 3,
-    so: [ofEtcd("")],
+    arrange: [ofEtcd("")],
     steps: ["move master-3", byZero(3), "off master-3"],
   },
   {
@@ -114,7 +114,7 @@ const cases: readonly PlanCase[] = [
     count: 4,
     leaving: [3],
     leader: 3,
-    so: [three, stopped(3)],
+    arrange: [three, stopped(3)],
     steps: [byZero(3)],
   },
   {
@@ -124,12 +124,12 @@ const cases: readonly PlanCase[] = [
     leader: 1,
     steps: ["remove master-0 by master-1", "off master-0"],
   },
-  { what: "the host is gone", count: 4, leaving: [3], leader: 3, so: [unreachableMaster(3)], steps: [byZero(3)] },
-  { what: "its etcd is dead", count: 4, leaving: [3], so: [dead(3)], steps: [byZero(3), "off master-3"] },
-  { what: "never started", count: 4, leaving: [3], so: [unstarted(3)], steps: [byZero(3)] },
-  { what: "removed already: its pod", count: 4, leaving: [3], so: [removed(3)], steps: ["off master-3"] },
-  { what: "removed and off already", count: 4, leaving: [3], so: [removed(3), stopped(3)], steps: [] },
-  { what: "removed already, and gone", count: 4, leaving: [3], so: [removed(3), unreachableMaster(3)], steps: [] },
+  { what: "the host is gone", count: 4, leaving: [3], leader: 3, arrange: [unreachableMaster(3)], steps: [byZero(3)] },
+  { what: "its etcd is dead", count: 4, leaving: [3], arrange: [dead(3)], steps: [byZero(3), "off master-3"] },
+  { what: "never started", count: 4, leaving: [3], arrange: [unstarted(3)], steps: [byZero(3)] },
+  { what: "removed already: its pod", count: 4, leaving: [3], arrange: [removed(3)], steps: ["off master-3"] },
+  { what: "removed and off already", count: 4, leaving: [3], arrange: [removed(3), stopped(3)], steps: [] },
+  { what: "removed already, and gone", count: 4, leaving: [3], arrange: [removed(3), unreachableMaster(3)], steps: [] },
   {
     what: "several: one after the other",
     count: 5,
@@ -140,7 +140,7 @@ const cases: readonly PlanCase[] = [
     what: "several: the pod of one that is removed before the next is",
     count: 5,
     leaving: [3, 4],
-    so: [removed(4)],
+    arrange: [removed(4)],
     steps: ["off master-4", byZero(3), "off master-3"],
   },
   {
@@ -148,7 +148,7 @@ const cases: readonly PlanCase[] = [
     count: 5,
     leaving: [2, 3, 4],
     leader: 2,
-    so: [three, dead(4)],
+    arrange: [three, dead(4)],
     steps: [byZero(4), "off master-4", byZero(3), "off master-3", "stop master-2", byZero(2)],
   },
   {
@@ -156,7 +156,7 @@ const cases: readonly PlanCase[] = [
     count: 5,
     leaving: [3, 4],
     leader: 3,
-    so: [four, unreachableMaster(4)],
+    arrange: [four, unreachableMaster(4)],
     steps: [byZero(4), "move master-3", byZero(3), "off master-3"],
   },
   {
@@ -171,7 +171,7 @@ const cases: readonly PlanCase[] = [
     count: 4,
     leaving: [3],
     leader: 3,
-    so: [three],
+    arrange: [three],
     purge: true,
     steps: ["stop master-3", byZero(3), "aside master-3"],
   },
@@ -179,7 +179,7 @@ const cases: readonly PlanCase[] = [
     what: "data aside, of a member that is removed",
     count: 4,
     leaving: [3],
-    so: [removed(3), stopped(3)],
+    arrange: [removed(3), stopped(3)],
     purge: true,
     steps: ["aside master-3"],
   },
@@ -187,7 +187,7 @@ const cases: readonly PlanCase[] = [
     what: "there is no data any more",
     count: 4,
     leaving: [3],
-    so: [removed(3), stopped(3), noData(3)],
+    arrange: [removed(3), stopped(3), noData(3)],
     purge: true,
     steps: [],
   },
@@ -195,7 +195,7 @@ const cases: readonly PlanCase[] = [
     what: "data of a host that is gone",
     count: 4,
     leaving: [3],
-    so: [unreachableMaster(3)],
+    arrange: [unreachableMaster(3)],
     purge: true,
     steps: [byZero(3)],
   },
@@ -209,11 +209,11 @@ const cases: readonly PlanCase[] = [
 ];
 
 describe("steps before the survivors' files", () => {
-  for (const { what, count, leaving, leader = 0, so = [], purge = false, steps } of cases)
+  for (const { what, count, leaving, leader = 0, arrange = [], purge = false, steps } of cases)
     it(`${count}→${count - leaving.length}: ${what}`, () => {
       const { change } = removalPlanOf(count, leaving, all);
-      const world = so.reduce(
-        (seen, current) => current(seen),
+      const world = arrange.reduce(
+        (seen, apply) => apply(seen),
         healthyWorld(count, Object.keys(change.leaves), leader),
       );
       const settings = { ...change.settings, etcd: { hosts: {}, purge } };

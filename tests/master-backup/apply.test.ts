@@ -29,7 +29,7 @@ import { type ArchiveOptions, takeArchive } from "../../providers/master-backup/
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { savedFiles } from "../../providers/retirement-report/apply-destroy.ts";
+import { savedFiles } from "../../providers/retirement-report/apply-destroy-credentials.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { waitUntil } from "../remote/until.ts";

@@ -465,7 +465,7 @@ describe("lines that come back", () => {
     const again = worldAfter(out, step);
     assert.equal(nodeStanding(again, change, node).out.includes(lb1), false);
   });
-  const refused: [what: string, so: World, knownLines: typeof knownLines, why: RegExp][] = [
+  const refused: [what: string, state: World, knownLines: typeof knownLines, why: RegExp][] = [
     ["nothing is remembered", out, {}, /^where its lines stood is not remembered$/],
     [
       "its API is not ready",

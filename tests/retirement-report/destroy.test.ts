@@ -14,7 +14,7 @@ import { declaredResources } from "../../providers/lifecycle/declared-resources.
 import type { Session } from "../../providers/lifecycle/session.ts";
 import { planBackups } from "../../providers/master-backup/plan.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { destroyCredentials } from "../../providers/retirement-report/apply-destroy.ts";
+import { destroyCredentials } from "../../providers/retirement-report/apply-destroy-credentials.ts";
 import { destroyableCredentials } from "../../providers/retirement-report/credential-table.ts";
 import { objectionToDestroying } from "../../providers/retirement-report/destroy-objections.ts";
 import {

@@ -141,7 +141,7 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
   const sections = [...groupBy(lines, (line) => line.section).values()];
   return new Map(
     sections.map((section) => {
-      const of = `${section[0]?.file.path ?? ""} ${section[0]?.section.title ?? ""}`;
+      const of = `${section[0].file.path} ${section[0].section.title}`;
       const nth = (counts.get(of) ?? 0) + 1;
       counts.set(of, nth);
       return [nth > 1 ? `${of} #${nth}` : of, section];

@@ -31,7 +31,7 @@ for (const shell of shells)
         assert.equal(host.read("etcd of it/member/snap/db"), "");
       }
     });
-    const cases: [what: string, so: () => unknown, told: RegExp][] = [
+    const cases: [what: string, state: () => unknown, told: RegExp][] = [
       ["its manifest is there", () => host.file("pods/etcd.yaml", ""), /^etcd\.yaml is still among the static pods$/m],
       ["its port is open", () => ss("echo 'LISTEN 0 4096 *:2379'"), /^port 2379 is still open$/m],
       ["nobody can tell whether it is", () => ss("exit 3"), /^$/],

@@ -510,7 +510,7 @@ describe("streams", () => {
     const { connections, host } = connect();
     const short = await shortDeadline(host);
     const begun = connections.stats.commands;
-    const table: [script: string, o: { deadline: number; idle: number }, seen: RegExp][] = [
+    const table: [script: string, options: { deadline: number; idle: number }, seen: RegExp][] = [
       ["echo a; sleep 120", { deadline: 60, idle: short }, /no byte for [\d.]+ s/],
       ["while :; do echo a; sleep 0.1; done", { deadline: short, idle: 60 }, /not finished within [\d.]+ s/],
     ];

@@ -150,8 +150,8 @@ function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]):
       const { patternAt, pattern } = pair;
       const place = placeOfPair(former, pair);
       const all = [
-        ...rest.map((word) => ({ one: word, first: expandPattern(word)[0] ?? word })),
-        ...[...names].map((word) => ({ one: word, first: word })),
+        ...rest.map((word) => ({ word, first: expandPattern(word)[0] ?? word })),
+        ...[...names].map((word) => ({ word, first: word })),
       ];
       const order = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
       const as = (other: string): string => pairWithPattern(text, place, { pattern, patternAt }, other);
@@ -162,7 +162,7 @@ function writeHostApart(former: YamlInventory, missing: readonly MissingPair[]):
           text: joinPairs(
             text,
             place,
-            order.map(({ one }) => as(one)),
+            order.map(({ word }) => as(word)),
           ),
         },
       ];

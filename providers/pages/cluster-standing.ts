@@ -1,0 +1,44 @@
+/** How masters and etcd stand now, and will after the change, in one line. */
+import { observedMembers, stayingEtcd } from "../change/members.ts";
+import type { Change, World } from "../change/world.ts";
+import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
+import { unlessRefused } from "../text/refusal.ts";
+import { countedNoun } from "./layout.ts";
+
+/** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
+export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
+  if (leaving.length === 0) return standingNow(world, change);
+  const stay = stayingMasters(change).length;
+  const etcd = etcdNow(world, change);
+  const masters = `masters ${stay + leaving.length} → ${stay}`;
+  if (etcd === undefined) return masters;
+  const after = etcd.filter(({ name }) => !(name in change.leaves));
+  // only healthy members count: a dead one has failed already
+  const [was, is] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
+  const compared = was === is ? "as before" : `${mayFail(was)} before`;
+  return `${masters} · etcd ${healthyOf(etcd)} healthy → ${after.length}: ${mayFail(is)} may fail, ${compared}`;
+}
+
+const mayFail = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(n));
+
+export function standingNow(world: World, change: Change): string {
+  const etcd = etcdNow(world, change);
+  const masters = stayingMasters(change);
+  const ready = masters.filter((name) => ifReachable(world.hosts[name])?.readiness.ready);
+  const nodes = ifReachable(world.cluster)?.nodes ?? [];
+  const parts = [`${ready.length} of ${countedNoun(masters.length, "master")} ready`];
+  if (etcd !== undefined) parts.push(`etcd ${healthyOf(etcd)} healthy`);
+  if (nodes.length > 0)
+    parts.push(`${nodes.filter((node) => node.ready).length} of ${countedNoun(nodes.length, "node")} ready`);
+  return parts.join(", ");
+}
+
+export function etcdNow(world: World, change: Change): readonly ObservedMember[] | undefined {
+  const view = stayingEtcd(world, change);
+  return view && unlessRefused(() => observedMembers(world, change, view.etcd));
+}
+
+const healthyOf = (members: readonly ObservedMember[]): string =>
+  `${members.filter(({ healthy }) => healthy).length} of ${members.length}`;

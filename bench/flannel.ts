@@ -23,7 +23,7 @@ const atOnce = 10;
 const hostsFolder = mkdtempSync(join(tmpdir(), "openshift-masters-flannel-"));
 
 const fourMasterHosts = Object.fromEntries([1, 2, 3, 4].map((n) => [`master-${n}.example.com`, `127.1.0.${n}`]));
-const { "master-4.example.com": leaving = "", ...stayingMasters } = fourMasterHosts;
+const { "master-4.example.com": leaving = "", ...stayingAddresses } = fourMasterHosts;
 const manyNodes = Object.fromEntries(
   Array.from({ length: count }, (_, n) => [`node-${n}.example.com`, `127.2.${n >> 7}.${1 + (n & 127)}`]),
 );
@@ -107,7 +107,7 @@ await main(async () => {
   const session = new Session(
     checkSettings({
       ssh: { ...sshd.settings(), knownHosts: sshd.knownHosts(...known) },
-      masters: declared(stayingMasters),
+      masters: declared(stayingAddresses),
       nodes: declared(manyNodes),
       inventory: { path: join(hostsFolder, "hosts") },
       backup: { archive: join(hostsFolder, "backups") },
@@ -129,14 +129,14 @@ await main(async () => {
     // the plan of 200 hosts fills a screen or two hundred
     console.log = (line: string) => (/\d hosts|left behind|proved;/.test(line) ? quiet(line) : undefined);
     const shown = performance.now();
-    const found = await provider.check?.(olds, { masters: stayingMasters, nodes: manyNodes });
+    const found = await provider.check?.(olds, { masters: stayingAddresses, nodes: manyNodes });
     const began = performance.now();
     const result = await provider.update?.("flannel", olds, found?.inputs as object);
     const ended = performance.now();
     console.log = quiet;
     const outs = result?.outs as { pending: string[] };
     const undone = addresses.filter(
-      (address) => address !== leaving && readFileSync(confAt(address), "utf8") !== confOf(stayingMasters),
+      (address) => address !== leaving && readFileSync(confAt(address), "utf8") !== confOf(stayingAddresses),
     );
     const some = Object.keys(manyNodes).flatMap((name) => chains.get(name) ?? []);
     const took = some.map(({ from, to }) => (to - from) / 1000);

@@ -52,7 +52,7 @@ export function fileWithoutLeaving(
 }
 
 /** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
-export function requireAnswer<T extends object>(name: string, facts: T | Unreachable | undefined): T {
+function requireAnswer<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
   throw new Unanswered(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, { about: name });
 }

@@ -15,8 +15,9 @@ export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !has
 export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasEnded(pod);
 
 /**
- * Finished pods that hold up a drain of 3.11: its oc refuses one with an `emptyDir`, and its eviction API counts them
- * against budgets. Later releases do neither. While the budgets are unknown, any pod may be under one.
+ * Finished pods that hold up a drain of 3.11: its oc refuses one with an `emptyDir` unless all local data may be
+ * deleted, and its eviction API counts them against budgets. Later releases do neither. While the budgets are unknown,
+ * any pod may be under one.
  */
 export function finishedPodsInTheWay(
   node: string,

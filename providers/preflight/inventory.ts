@@ -1,4 +1,4 @@
-/** The inventory must be understood and list every declared master. Files beside it give notes. */
+/** The inventory must be understood and, at adoption, list every declared master. All else gives notes. */
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";

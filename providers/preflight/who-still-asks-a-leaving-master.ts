@@ -1,4 +1,4 @@
-/** What still names the leaving hosts: a kubeconfig that leads to one is refused, anything else gives a note. */
+/** What still names the leaving hosts: refused if a kubelet, controller or our `oc` depends on it, else a note. */
 import type { PreflightCheck } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";

@@ -146,7 +146,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
   );
 }
 
-/** The program that reaches the API by this name; undefined if no current context uses it. */
+/** The program that reaches the API by this name; undefined if none does. */
 function askerByName(name: string, on: string, facts: HostLeftovers | Unreachable, change: Change): Asker | undefined {
   const { kubeconfigs } = isReachable(facts) ? facts : {};
   if (kubeconfigs === undefined) return "kubelet";

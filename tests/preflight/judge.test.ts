@@ -859,8 +859,9 @@ describe("the certificate authorities", () => {
     it("which is told", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
-        notes.filter((message) => /^master-0.* cannot be asked: that .* on master-2.* cannot be told$/.test(message))
-          .length,
+        notes.filter((message) =>
+          /^master-0.* cannot be asked: it may have had a newer serial of .* than master-2.*$/.test(message),
+        ).length,
         2,
       );
     });

@@ -121,6 +121,8 @@ describe("a leaving master that stores data", () => {
       refusals: [],
       passing: [],
       notes: [],
+      routine: [],
+      left: [],
     });
   });
 });

@@ -189,7 +189,7 @@ describe("a host that is gone", () => {
   });
   it("and told so, with every rotation", () => {
     const text = renderReport(name, gone).join("\n");
-    assert.match(text, /^It could not be looked at \(Timed out\): whoever has its disks/m);
+    assert.match(text, /^It could not be looked at \(Timed out\): assume that whoever has its disks/m);
     assert.match(text, /only destroyed, once it is under your hands again, on master-3/);
     assert.equal(
       text.match(

@@ -19,7 +19,8 @@ import {
 
 /**
  * At adoption each undeclared master is refused, noted, or retired. Later it gets a note: an outdated state cannot
- * finish what another one began. A retired master that is named again gets a note too, or a refusal if it is in etcd.
+ * finish what another one began. So does a retired master that is named again. An undeclared member of etcd is
+ * refused then, here or by `checkMembers`.
  */
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
   if (before !== undefined) return judgeUnknownToState(world, change, before);
@@ -100,7 +101,7 @@ const neverKnownNote = (undeclared: UndeclaredHost): string =>
   `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${sightingsInWords(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
   "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
 
-/** The note for a retired master that is named again, with the remedy for the places that name it. */
+/** The message for a retired master that is named again, with the remedy for the places that name it. */
 function namedAgainText(undeclared: UndeclaredHost, name: string, { retired = {} }: Change): string {
   const address = undeclared.addresses[0] ?? retired[name] ?? name;
   const host = `${name} (${address})`;

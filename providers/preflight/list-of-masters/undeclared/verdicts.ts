@@ -195,7 +195,7 @@ const isNoMachineAddress = (address: string): boolean =>
     canonicalAddress(address),
   );
 
-/** The places that lack the host, as they might after an administrator's maintenance. */
+/** How the host is out of service in ways that an administrator's maintenance may explain. */
 function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
   const pools = poolsWithout(undeclared, world, change);
   return [

@@ -118,6 +118,8 @@ export function masterFacts(stdout: string): MasterFacts {
   const parts = answerParts(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
   const [free = "", ...used] = partLines(parts.get("free"));
+  // found by the percentage behind it, since a mount point may have blanks in its name
+  const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(free) ?? [];
   const wanted = {
     etcdConf: file("etcd.conf", masterPaths.etcdConf),
     masterConfig: file("master-config", masterPaths.masterConfig),
@@ -150,7 +152,7 @@ export function masterFacts(stdout: string): MasterFacts {
     })),
     nodeService: nodeServiceUnits.map((unit) => readService(parts, unit)).find((service) => service !== undefined),
     flanneld: readService(parts, "flanneld"),
-    freeForBackup: /^\S.*\s\d+\s+\d+%\s/.test(free) ? Number(free.trim().split(/\s+/).at(-3)) * 1024 : undefined,
+    freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
     backupNeed: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
     authority: partLines(parts.get("authority")).flatMap(readAuthority),
     signers: signerFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),

@@ -420,6 +420,7 @@ describe("masterFacts", () => {
     const free = (df: string) => seen({ free: `${df}\n900\t/etc/origin\n` }).freeForBackup;
     assert.equal(free("/dev/vda1 41152736 41152736 0 100% /backup"), 0);
     assert.equal(free("overlay 41152736 9000000 512 24% /"), 512 * 1024);
+    assert.equal(free("/dev/sdb1 41152736 9000000 512 24% /mnt/my backups"), 512 * 1024);
     assert.equal(free("df: /backup: No such file or directory"), undefined);
     assert.equal(free(""), undefined);
     assert.equal(seen({ free: { state: "absent" } }).freeForBackup, undefined);

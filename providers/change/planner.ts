@@ -52,12 +52,12 @@ export function fileWithoutLeaving(
 }
 
 /** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
-function requireAnswer<T extends object>(name: string, facts: T | Unreachable | undefined): T {
+function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
   throw new Unanswered(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, { about: name });
 }
 
-export const stayingMasterFacts = (world: World, name: string): MasterFacts => requireAnswer(name, world.hosts[name]);
+export const stayingMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
 
 /** Undefined for a silent master that is acknowledged as gone, or whose Node is deleted already. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
@@ -65,7 +65,7 @@ export function leavingMasterFacts(world: World, change: Change, name: string): 
   if (isReachable(facts)) return facts;
   if (isAcceptedGone(name, world, change) || !answeredCluster(world).nodes.some((node) => node.name === name))
     return undefined;
-  return requireAnswer<MasterFacts>(name, facts);
+  return answeredFacts<MasterFacts>(name, facts);
 }
 
 export function answeredCluster({ cluster }: World): ClusterFacts {
@@ -75,7 +75,7 @@ export function answeredCluster({ cluster }: World): ClusterFacts {
 }
 
 export function answeredBalancer(world: World, change: Change, balancer: string): BalancerFacts {
-  const facts = requireAnswer<BalancerFacts>(balancer, world.balancers[balancer]);
+  const facts = answeredFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
   const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
   if (facts.config.files.length === 0)

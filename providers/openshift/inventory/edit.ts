@@ -1,4 +1,4 @@
-/** The edit of an inventory, of one file or several, and its proof over all of them. */
+/** Takes hosts out of an inventory of one file or several, proves the edit over all of them, and puts names back. */
 import { Refusal } from "../../text/refusal.ts";
 import { addressMatcher } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";

@@ -32,7 +32,7 @@ import { credentialTable } from "../providers/retirement-report/credential-table
 import { destroyFilesScript, hashedFilesScript } from "../providers/retirement-report/destroy-script.ts";
 import { credentialsScript } from "../providers/retirement-report/find-credentials.ts";
 import { clusterLeftoversScript } from "../providers/retirement-report/leftovers/cluster.ts";
-import { hostLeftoversScript } from "../providers/retirement-report/leftovers/host.ts";
+import { hostLeftoversScript } from "../providers/retirement-report/leftovers/host-files.ts";
 import { hostPatterns } from "../providers/retirement-report/leftovers/words.ts";
 import { endpointScript, leaseScript } from "../providers/service-endpoints/apply.ts";
 

@@ -11,7 +11,7 @@ import type { KnownHosts } from "../openshift/host/identity.ts";
 import type { AnsibleAnswer } from "../openshift/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
-import type { Leftovers } from "../retirement-report/leftovers/host.ts";
+import type { Leftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { Settings } from "../settings.ts";
 import type { LogIns } from "./log-ins.ts";
 import type { Step } from "./step.ts";

@@ -1,12 +1,11 @@
-/** A plan as a document with every detail, for programs and for whoever approves it. Its hash is its name. */
-import { createHash } from "node:crypto";
+/** A plan as a document with every detail, for programs and for whoever approves it. */
 import { z } from "zod";
 import { diffInStep, editsOfStep } from "../change/show.ts";
-import type { Step } from "../change/step.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { etcdNow } from "./cluster-standing.ts";
-import { type Outline, type OutlinePart, type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { hashOfText, planHash } from "./plan-hash.ts";
 
 const anyText = z.string();
 const anyTexts = z.array(anyText);
@@ -88,7 +87,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
         files: editsOfStep(step).map((edit) => ({
           path: edit.before.path,
           before: edit.before.sha256,
-          after: sha256(edit.after),
+          after: hashOfText(edit.after),
           diff: diffInStep(step, edit),
         })),
       })),
@@ -98,31 +97,6 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
     toKnow: safe(plan.notes),
   };
 }
-
-const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
-
-/** `7f3a-91c2-0b5d`: covers the steps and their order, but nothing that changes by itself in a running cluster. */
-export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
-  const hash = sha256(JSON.stringify([title, accepted, parts.map(essenceOf)]));
-  return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
-};
-
-function essenceOf({ steps, open }: OutlinePart): object {
-  const each = steps.map((step) =>
-    JSON.stringify([
-      step.host,
-      lasting(step, step.title),
-      (step.commands ?? []).map((command) => lasting(step, command)),
-      editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, sha256(after)]),
-    ]),
-  );
-  // which master's API restarts last follows from who leads the controllers
-  return [open, steps.some((step) => step.do === "restart-master") ? each.toSorted() : each];
-}
-
-/** Every write moves etcd's revision on. */
-const lasting = (step: Step, text: string): string =>
-  step.do === "snapshot" ? text.replaceAll(step.revision, "…") : text;
 
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
   const members = etcdNow(world, change) ?? [];

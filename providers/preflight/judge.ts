@@ -17,7 +17,7 @@ import { checkQuorum } from "./etcd/quorum.ts";
 import { checkInventory } from "./inventory.ts";
 import { checkListChange } from "./list-of-masters/changed-list.ts";
 import { refuseTakenFromDeclared } from "./list-of-masters/departures.ts";
-import { checkAdoption, checkNodeNames } from "./list-of-masters/newly-declared-masters.ts";
+import { checkAdoption, checkNodeNames } from "./list-of-masters/adopt-declared-masters.ts";
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";

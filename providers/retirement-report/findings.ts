@@ -15,7 +15,7 @@ import { unlessRefused } from "../text/refusal.ts";
 import { apiUrls } from "./leftovers/api-url.ts";
 import type { ObjectMention } from "./leftovers/cluster.ts";
 import type { Asker, Finding, FindingOutcome } from "./leftovers/finding.ts";
-import type { HostLeftovers, Leftovers } from "./leftovers/host.ts";
+import type { HostLeftovers, Leftovers } from "./leftovers/host-files.ts";
 import { objectAdvice, objectWords } from "./leftovers/objects.ts";
 import { type AdviceFacts, adviceFor, isKubeconfig } from "./leftovers/places.ts";
 import { type HostPatterns, hostPatterns, linesNaming } from "./leftovers/words.ts";

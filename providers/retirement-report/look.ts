@@ -9,7 +9,7 @@ import { askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { leavingPatterns } from "./findings.ts";
 import { clusterLeftovers, clusterLeftoversScript } from "./leftovers/cluster.ts";
-import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host.ts";
+import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host-files.ts";
 
 /** Hosts that are asked at the same time: there may be hundreds of nodes. */
 const atOnce = 20;

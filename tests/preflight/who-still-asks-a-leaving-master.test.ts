@@ -12,7 +12,7 @@ import {
   type HostLeftovers,
   hostLeftovers,
   hostLeftoversScript,
-} from "../../providers/retirement-report/leftovers/host.ts";
+} from "../../providers/retirement-report/leftovers/host-files.ts";
 import { master, mastersOf, removalPlanOf, unreachable, withFile, withMaster } from "../change/world.ts";
 import { PlayedHost } from "../openshift/played-host.ts";
 import { judgeInTexts as judge } from "./judged.ts";

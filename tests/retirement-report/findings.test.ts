@@ -11,7 +11,7 @@ import { findingsInWords, unsearchedPlaces } from "../../providers/retirement-re
 import { isLeftToPeople, leavingPatterns, leftoverFindings } from "../../providers/retirement-report/findings.ts";
 import type { ObjectMention } from "../../providers/retirement-report/leftovers/cluster.ts";
 import type { Finding } from "../../providers/retirement-report/leftovers/finding.ts";
-import type { FileMention, HostLeftovers, Leftovers } from "../../providers/retirement-report/leftovers/host.ts";
+import type { FileMention, HostLeftovers, Leftovers } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { adviceFor, knownGlobs } from "../../providers/retirement-report/leftovers/places.ts";
 import { linesNaming } from "../../providers/retirement-report/leftovers/words.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";

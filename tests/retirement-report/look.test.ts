@@ -12,7 +12,7 @@ import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { credentialTable } from "../../providers/retirement-report/credential-table.ts";
 import { credentialFacts, credentialsScript } from "../../providers/retirement-report/find-credentials.ts";
-import { hostLeftovers, hostLeftoversScript } from "../../providers/retirement-report/leftovers/host.ts";
+import { hostLeftovers, hostLeftoversScript } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
 import { lookForLeftovers } from "../../providers/retirement-report/look.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";

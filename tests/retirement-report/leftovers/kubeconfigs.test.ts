@@ -1,7 +1,7 @@
 /** Where a kubeconfig leads: by the real sh and awk on files as `oc`, a person and a program write them. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { hostLeftovers, hostLeftoversScript } from "../../../providers/retirement-report/leftovers/host.ts";
+import { hostLeftovers, hostLeftoversScript } from "../../../providers/retirement-report/leftovers/host-files.ts";
 import { kubeconfigFacts } from "../../../providers/retirement-report/leftovers/kubeconfigs.ts";
 import { hostPatterns } from "../../../providers/retirement-report/leftovers/words.ts";
 import { printedProbe } from "../../change/world.ts";

@@ -1,9 +1,9 @@
 /** What a run has left on this machine, gathered for its page. */
-import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import type { RecordedRun } from "../providers/remote/record/read.ts";
+import { sha256Hex } from "../providers/text/sha256.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
 import { type JournalLines, linesOfRuns, proveRecord } from "./recorded-lines.ts";
 
@@ -36,7 +36,7 @@ export function evidenceOf(
     runs: attempts,
     isAlive,
     backups: attempts.flatMap(({ run }) => backupsOf(archive, run)),
-    digest: { sha256: createHash("sha256").update(runLines.join("\n")).digest("hex"), lines: runLines.length },
+    digest: { sha256: sha256Hex(runLines.join("\n")), lines: runLines.length },
     proof: proveRecord(linesOfRuns(lines, inTranscript), journals),
   };
 }

@@ -3,7 +3,6 @@
  * - the highest serial holds; on a tie, the first host of the inventory's group, and a live host before an archive
  * - etcd's CA goes to the group's first staying host; OpenShift's serial to every staying master, as the vendor asks
  */
-import { createHash } from "node:crypto";
 import type { ArchivedAuthority, AuthorityName } from "../archive/archived-authority.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
@@ -13,6 +12,7 @@ import { type Role, allWithRole, stayingMasters, withRole } from "../openshift/h
 import { hostsInGroupOrder } from "../openshift/inventory/files.ts";
 import type { AuthorityFacts, MasterFacts } from "../openshift/master/facts.ts";
 import { unlessRefused } from "../text/refusal.ts";
+import { sha256Hex } from "../text/sha256.ts";
 
 export const authorityDetails: Readonly<
   Record<AuthorityName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
@@ -126,7 +126,7 @@ function newSerial(world: World, change: Change): Holding[] {
   if (facts === undefined || dead === undefined) return [];
   const day = Math.floor(facts.identity.time / 86_400);
   const serial = (day * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
-  const digest = createHash("sha256").update(`${serial}\n`).digest("hex");
+  const digest = sha256Hex(`${serial}\n`);
   const path = "/etc/origin/master/ca.serial.txt";
   return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }

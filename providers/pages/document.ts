@@ -3,9 +3,10 @@ import { z } from "zod";
 import { diffInStep, editsOfStep } from "../change/show.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
+import { sha256Hex } from "../text/sha256.ts";
 import { etcdNow } from "./cluster-standing.ts";
 import { type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
-import { hashOfText, planHash } from "./plan-hash.ts";
+import { planHash } from "./plan-hash.ts";
 
 const anyText = z.string();
 const anyTexts = z.array(anyText);
@@ -87,7 +88,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
         files: editsOfStep(step).map((edit) => ({
           path: edit.before.path,
           before: edit.before.sha256,
-          after: hashOfText(edit.after),
+          after: sha256Hex(edit.after),
           diff: diffInStep(step, edit),
         })),
       })),

@@ -1,14 +1,12 @@
 /** The name by which a plan is approved. */
-import { createHash } from "node:crypto";
 import { editsOfStep } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
+import { sha256Hex } from "../text/sha256.ts";
 import type { Outline, OutlinePart } from "./outline.ts";
-
-export const hashOfText = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /** `7f3a-91c2-0b5d`: covers the steps and their order, but nothing that changes by itself in a running cluster. */
 export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
-  const hash = hashOfText(JSON.stringify([title, accepted, parts.map(essenceOf)]));
+  const hash = sha256Hex(JSON.stringify([title, accepted, parts.map(essenceOf)]));
   return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
 };
 
@@ -18,7 +16,7 @@ function essenceOf({ steps, open }: OutlinePart): object {
       step.host,
       lasting(step, step.title),
       (step.commands ?? []).map((command) => lasting(step, command)),
-      editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, hashOfText(after)]),
+      editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, sha256Hex(after)]),
     ]),
   );
   // which master's API restarts last follows from who leads the controllers

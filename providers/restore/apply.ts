@@ -15,6 +15,7 @@ import { sumOf } from "../collections.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { Refusal } from "../text/refusal.ts";
+import { sha256Hex } from "../text/sha256.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles, differenceLine } from "./compare.ts";
 import { archiveObjections } from "./objections.ts";
 import { clearUpScript, lookList, lookScript, parseLook, putBackList, putBackScript } from "./script.ts";
@@ -146,7 +147,7 @@ export async function putBackFiles(host: RemoteHost, options: Restoration): Prom
   const order = { ...place, changes, compressed: backup.compressed };
   const list = putBackList(order);
   const kib = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
-  const about = { bytes: list.length, sha256: createHash("sha256").update(list).digest("hex"), kib };
+  const about = { bytes: list.length, sha256: sha256Hex(list), kib };
   const what = `putting back ${changes.length} files and folders`;
   const { stdout } = await host.run(putBackScript(order, about), {
     what,

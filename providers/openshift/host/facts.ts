@@ -1,6 +1,6 @@
 /** What every host is asked, read from the parts of its answer. */
-import { createHash } from "node:crypto";
 import { escapeControls, lastLines } from "../../text/quote.ts";
+import { sha256Hex } from "../../text/sha256.ts";
 import type { AnswerPart } from "./framed-answers.ts";
 
 /** Could not be asked, and why. */
@@ -88,7 +88,7 @@ export const partInBrief = (part: AnswerPart | undefined): string =>
 export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   path,
   text: decode(bytes),
-  sha256: createHash("sha256").update(bytes).digest("hex"),
+  sha256: sha256Hex(bytes),
 });
 
 export function fileFromPart(part: AnswerPart | undefined, path: string): FileFacts | undefined {

@@ -1,10 +1,11 @@
 /** Files on a host, byte for byte: read with the hash that a later replacement must still find. */
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { type FileFacts, fileFromBytes } from "../../openshift/host/facts.ts";
 import { maskLine } from "../../text/mask.ts";
 import { sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
+import { sha256Hex } from "../../text/sha256.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
 import { replaceScript, replaceStops } from "./replace-script.ts";
@@ -18,7 +19,7 @@ const bytesOf = (text: string): Buffer => {
 export function originalBytes({ text, sha256 }: FileFacts): Buffer {
   for (const encoding of ["utf8", "latin1"] as const) {
     const bytes = Buffer.from(text, encoding);
-    if (sha256Of(bytes) === sha256) return bytes;
+    if (sha256Hex(bytes) === sha256) return bytes;
   }
   return bytesOf(text);
 }
@@ -133,7 +134,7 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     temporary,
     keepAs: options.keepAs,
     expected: options.expected,
-    arrives: sha256Of(options.content),
+    arrives: sha256Hex(options.content),
     validation: options.validate?.(temporary),
     remove: options.remove ?? [],
   });
@@ -159,8 +160,4 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     output: failed === replaceStops.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
     took,
   });
-}
-
-function sha256Of(bytes: Buffer): string {
-  return createHash("sha256").update(bytes).digest("hex");
 }

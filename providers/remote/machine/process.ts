@@ -1,7 +1,7 @@
 /** This process and this machine, as the owner of a lock and as the judge of one. */
-import { createHash } from "node:crypto";
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
+import { sha256Hex } from "../../text/sha256.ts";
 import { errorCode } from "../host/errors.ts";
 import type { JudgingMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
 import { engineAddress } from "./engine.ts";
@@ -9,7 +9,7 @@ import { engineAddress } from "./engine.ts";
 /** systemd asks to keep machine ids private; to compare them, hashes are enough. */
 const hashed = (path: string): string | undefined => {
   const text = orUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
-  return text === "" ? undefined : createHash("sha256").update(`openshift-masters ${text}`).digest("hex").slice(0, 16);
+  return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
 };
 
 function orUndefined<T>(ask: () => T): T | undefined {

@@ -1,7 +1,7 @@
 /** The lines of a run's record, as they are written to the transcript here and to the hosts' journals. */
-import { createHash } from "node:crypto";
 import { maskLine } from "../../text/mask.ts";
 import { firstOfList } from "../../text/quote.ts";
+import { sha256Hex } from "../../text/sha256.ts";
 
 /** How a step came out; a host that is left behind is done by the next run. */
 export type StepResult = "done" | "failed" | "left behind";
@@ -115,7 +115,7 @@ export type EntryContent =
 export type RecordEntry = { readonly at: string; readonly run: string; readonly after?: string } & EntryContent;
 
 /** The first half of a line's SHA-256. */
-export const sealOf = (line: string): string => createHash("sha256").update(line).digest("hex").slice(0, 32);
+export const sealOf = (line: string): string => sha256Hex(line).slice(0, 32);
 
 /** One line, without its end: JSON in ASCII, so that no terminal or log reader can take part of it for a command. */
 export const recordLineOf = (entry: RecordEntry): string =>

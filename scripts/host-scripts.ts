@@ -23,6 +23,8 @@ import { ansibleCheckScript } from "../providers/openshift/inventory/ansible-che
 import { inventoryProbe, keptCopiesProbe } from "../providers/openshift/inventory/facts.ts";
 import { commitScript, gitProbe } from "../providers/openshift/inventory/git.ts";
 import { InventoryTexts } from "../providers/openshift/inventory/texts.ts";
+import { ansibleVariablesScript } from "../providers/openshift/inventory/variables/ansible.ts";
+import { variableFilesProbe } from "../providers/openshift/inventory/variables/files.ts";
 import { masterProbe, nodeProbe } from "../providers/openshift/master/probe.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
 import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
@@ -82,6 +84,8 @@ export const hostScripts = (): Record<string, string> => ({
   gitProbe: gitProbe([file.path], "/root"),
   hashedFilesScript: hashedFilesScript(credentialTable(sampleHost, "/backup")),
   identityProbe,
+  ansibleVariablesScript: ansibleVariablesScript(file.path, ["HOME=/root"], "."),
+  variableFilesProbe: `beside=/etc/ansible${variableFilesProbe}`,
   inventoryProbe: inventoryProbe(file.path, sampleHost),
   journalScript: journalScript(["a line"], "mark"),
   keptProbe: keptProbe(["/etc/haproxy/haproxy.cfg"]),

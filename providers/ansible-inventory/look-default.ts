@@ -1,9 +1,9 @@
-/** The inventory that Ansible takes on this machine when it is not told one. */
+/** The inventory and the log-in that Ansible takes on this machine when it is told none. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { largestFile } from "../openshift/host/framed-answers.ts";
-import { inventoryOfAnsibleCfg, singleInventory } from "../openshift/inventory/ansible-cfg.ts";
+import { inventoryOfAnsibleCfg, logInOfAnsibleCfg, singleInventory } from "../openshift/inventory/ansible-cfg.ts";
 import { Refusal } from "../text/refusal.ts";
 
 export interface AnsibleSurroundings {
@@ -42,11 +42,26 @@ export function defaultInventory(surroundings: AnsibleSurroundings = surrounding
   const besides = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
   const system = join(surroundings.system, "hosts");
   if (config === undefined) return { path: system, through: `Ansible's default: there is no ansible.cfg${besides}` };
-  if (statSync(config).size > largestFile) throw new Refusal("ansible-cfg", `${config} is larger than 4 MiB`);
-  const value = inventoryOfAnsibleCfg(readFileSync(config, "utf8"), config);
+  const value = inventoryOfAnsibleCfg(readAnsibleCfg(config), config);
   return value === undefined
     ? { path: system, through: `Ansible's default: ${config} names none${besides}` }
     : { path: expandPath(value, dirname(config), surroundings.home), through: `which ${config} names${besides}` };
+}
+
+/** See `logInOfAnsibleCfg`. @throws Refusal */
+export function defaultLogIn(surroundings: AnsibleSurroundings = surroundingsOfProcess()): Map<string, string> {
+  const { config } = findAnsibleCfg(surroundings);
+  if (config === undefined) return new Map();
+  const logIn = logInOfAnsibleCfg(readAnsibleCfg(config), config);
+  const key = logIn.get("ansible_private_key_file") ?? "";
+  return key === ""
+    ? logIn
+    : logIn.set("ansible_private_key_file", expandPath(key, dirname(config), surroundings.home));
+}
+
+function readAnsibleCfg(path: string): string {
+  if (statSync(path).size > largestFile) throw new Refusal("ansible-cfg", `${path} is larger than 4 MiB`);
+  return readFileSync(path, "utf8");
 }
 
 function findAnsibleCfg(surroundings: AnsibleSurroundings): {

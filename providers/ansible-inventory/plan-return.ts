@@ -13,6 +13,7 @@ import {
   hostsInGroupOrder,
   namesInInventory,
   readInventories,
+  scaleUpRemedy,
 } from "../openshift/inventory/files.ts";
 import { inventoryDifference } from "../openshift/inventory/model/compare.ts";
 import { inventoryForm } from "../openshift/inventory/model/inventory.ts";
@@ -56,9 +57,11 @@ const withRestoredFiles = (texts: InventoryFileTexts, made: readonly RestoredFil
     texts.files.map((file) => ({ ...file, text: made.find(({ path }) => path === file.path)?.text ?? file.text })),
   );
 
-/** @throws Refusal when its lines have no place any more, or when another host would change with them */
+/** @throws Refusal when its lines are to be moved, have no place any more, or would change another host */
 function restoreMaster(texts: InventoryFileTexts, name: string, change: Change): RestoredFile[] {
   const host = identityOf(name, change);
+  const remedy = scaleUpRemedy(texts.read(), host);
+  if (remedy !== undefined) throw new Refusal("master-not-listed", remedy);
   const all = presentAndFormerNames(texts, host);
   const made = texts.files.flatMap(({ path, text, former = [] }): RestoredFile[] => {
     for (const copy of former) {
@@ -88,7 +91,7 @@ function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): S
   const then = Array.from({ length: most }, (_, n) =>
     files.map(({ path, text, former = [] }) => ({ path, text: (former[n] ?? former.at(-1))?.text ?? text })),
   );
-  const names = [texts, ...then.map((version) => new InventoryTexts(version))].map(
+  const names = [texts, ...then.map((version) => new InventoryTexts(version, texts))].map(
     (version) => unlessRefused(() => namesInInventory(version.read(), host)) ?? [],
   );
   return new Set([host.name, ...host.addresses, ...names.flatMap((some) => [...some])]);

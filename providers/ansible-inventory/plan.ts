@@ -4,6 +4,7 @@ import { authorityDetails, keeperAfter } from "../certificate-authority/keeper.t
 import { nobodyEverLeft, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { addressMatcher } from "../openshift/host/addresses.ts";
 import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import type { EditedInventories, FileEdit, FirstOfGroup } from "../openshift/inventory/edit.ts";
@@ -15,10 +16,12 @@ import {
   inventoryPlace,
   surplusCopies,
 } from "../openshift/inventory/facts.ts";
-import { namesInInventory } from "../openshift/inventory/files.ts";
+import { joinInventories, namesInInventory } from "../openshift/inventory/files.ts";
 import type { InventoryCommit } from "../openshift/inventory/git.ts";
+import { ansibleHostIn } from "../openshift/inventory/model/host-names.ts";
+import { nothingBeside } from "../openshift/inventory/model/inventory.ts";
 import { editFolder } from "../openshift/inventory/strays.ts";
-import { Refusal, Unanswered, refusedAt } from "../text/refusal.ts";
+import { Refusal, Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
 import { type OwnChanges, commitSteps, ownRemovals, uncommittedRefusal } from "./plan-commit.ts";
 
 declare module "../change/step.ts" {
@@ -46,14 +49,18 @@ export const planInventory: Planner = (world, change) => {
     throw new Unanswered(`the inventory could not be read: ${inventory.unreachable}`);
   }
   return refusedAt(`${inventoryHost(change)}: ${inventoryPlace(inventory)}`, () => {
-    // the variables first: by an alias they are found only while the inventory has it
     const edits = nobodyLeaves(change) ? [] : editSteps(inventory, world, change);
-    const moves = nobodyLeaves(change) ? [] : moveSteps(inventory, change);
+    // a killed run must still know an alias: of its line and its variables, what holds its address goes last
+    const moved =
+      nobodyLeaves(change) || !change.settings.inventory.moveHostVars ? [] : varsOfLeaving(inventory, change);
+    const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
+    const first = moved.filter((path) => !last.includes(path));
     const ownChanges = ownRemovals(inventory, change, authorityHolders(world, change));
     const flaw = editRefusal(inventory, { edits, ownChanges }, world, change);
     if (flaw !== undefined) throw flaw;
     const changes = { edits, ownChanges, hosts: Object.keys(change.leaves) };
-    return [...moves, ...edits, ...commitSteps(inventory, changes, { what: "retired", doing: takingOut }, change)];
+    const commits = commitSteps(inventory, changes, { what: "retired", doing: takingOut }, change);
+    return [...moveSteps(first, change), ...edits, ...commits, ...moveSteps(last, change)];
   });
 };
 
@@ -87,11 +94,33 @@ export function namesOfLeaving(inventory: InventoryFacts, change: Change): Set<s
 /** Files and folders of `host_vars` of the hosts that leave, under every name that the inventory has for them. */
 export function varsOfLeaving(inventory: InventoryFacts, change: Change): string[] {
   if ((inventory.hostVars ?? []).length === 0) return [];
-  return hostVarsOf(inventory, namesOfLeaving(inventory, change));
+  return hostVarsOf(
+    inventory,
+    new Set([...namesOfLeaving(inventory, change), ...aliasesByHostVars(inventory, change)]),
+  );
 }
 
-function moveSteps(inventory: InventoryFacts, change: Change): Step[] {
-  const paths = change.settings.inventory.moveHostVars ? varsOfLeaving(inventory, change) : [];
+/** Names that only their `host_vars` tie to a leaving host, also those whose lines are gone already. */
+function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
+  const { hosts } = texts.beside;
+  if (hosts.size === 0) return new Set();
+  const all = texts.read();
+  const byLines = joinInventories(all.files, nothingBeside);
+  const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in change.stays));
+  return new Set(
+    Object.keys(change.leaves).flatMap((leaving) => {
+      const host = identityOf(leaving, change);
+      const known = unlessRefused(() => namesInInventory(byLines, host));
+      const isHost = addressMatcher(host);
+      return [
+        ...[...namesInInventory(all, host)].filter((name) => known?.has(name) !== true),
+        ...unlisted.filter(([, variables]) => isHost(ansibleHostIn(variables))).map(([name]) => name),
+      ];
+    }),
+  );
+}
+
+function moveSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
   const title = `${paths.join(", ")}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
   return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title }];

@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { askAnsible } from "../ansible-inventory/look-ansible-check.ts";
 import { defaultInventory } from "../ansible-inventory/look-default.ts";
 import { askWorkTree, readKeptCopies } from "../ansible-inventory/look-git.ts";
+import { askForInventory } from "../ansible-inventory/look.ts";
 import { missingMasters } from "../ansible-inventory/plan-return.ts";
 import { archivedAuthorities } from "../archive/remote/archived-authority.ts";
 import { freeBytesFor } from "../archive/remote/local-archive.ts";
@@ -22,7 +23,7 @@ import { type HostAddresses, type Unreachable, clockDifference, isReachable } fr
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { identityOf, nodeNameOf, nodeNames } from "../openshift/host/identity.ts";
 import { type ClusterHosts, addressesOf, allWithRole, withRole } from "../openshift/host/roles.ts";
-import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../openshift/inventory/facts.ts";
+import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { type MasterFacts, type NodeFacts, masterFacts, nodeFacts } from "../openshift/master/facts.ts";
 import { masterProbe, nodeProbe } from "../openshift/master/probe.ts";
@@ -249,13 +250,10 @@ export class CachedLooks {
     if ("unreachable" in location) return location;
     const there = host === undefined ? resolve(expandHome(location.path)) : location.path;
     const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
-    const options = { what: "reading the inventory", deadline: 60, limit: 8 * largestFile };
     const words = Object.keys(change.leaves).map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
-    const facts = await askHost(machine, inventoryProbe(there, words.join("|")), options, (stdout) =>
-      inventoryFacts(stdout, there, this.#texts),
-    );
+    const facts = await askForInventory(machine, there, words.join("|"), this.#texts);
     if ("unreachable" in facts) return facts;
     this.#texts = facts.texts;
     const complete = missingMasters(facts, change).length > 0 ? await readKeptCopies(machine, facts) : facts;

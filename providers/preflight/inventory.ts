@@ -7,9 +7,10 @@ import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { allWithRole, stayingMasters } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryPlace } from "../openshift/inventory/facts.ts";
-import { type Inventories, hostsInGroupOrder, namesInInventory } from "../openshift/inventory/files.ts";
+import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../openshift/inventory/files.ts";
 import { templatedHosts } from "../openshift/inventory/model/host-names.ts";
 import { renameCommand, straysWithHosts } from "../openshift/inventory/strays.ts";
+import { repeatedVariableNotes, unreadVariableNotes } from "../openshift/inventory/variables/notes.ts";
 import { hostPatterns, linesNaming } from "../retirement-report/leftovers/words.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { Refusal, refusalTexts, unlessRefused } from "../text/refusal.ts";
@@ -33,21 +34,28 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     listed = hostsInGroupOrder(texts.read(), "masters", identities);
   }).map((why) => why.at(`the inventory is not understood (${where})`));
   if (wrong.length > 0) return { refusals: wrong };
+  const unread = unreadVariableNotes(texts.beside);
   const missing = stayingMasters(change)
     .filter((name) => !listed.includes(name))
-    .map(
-      (name) =>
-        new Refusal("master-not-listed", `${name} is declared and not in [masters] of the inventory (${where})`, {
-          about: name,
-        }),
-    );
+    .map((name) => {
+      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unread[0];
+      const text = `${name} is declared and not in [masters] of the inventory (${where})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
+      return new Refusal("master-not-listed", text, { about: name });
+    });
   const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
   const ofAnsible = ansibleNotes(world).map(there);
-  const routine = world.ansible !== undefined && "agrees" in world.ansible ? ofAnsible : [];
+  const hidden = unlessRefused(() => hiddenHostNotes(texts.read(), change, before ?? {})) ?? [];
+  // where they may hide a host, its refusal or note names the unread files too
+  const routine = [
+    ...unread.map(there),
+    ...(world.ansible !== undefined && "agrees" in world.ansible ? ofAnsible : []),
+  ];
   const notes = [
     ...[
       ...notesBesideInventory(world.inventory, world, change),
-      ...(unlessRefused(() => hiddenHostNotes(texts.read(), change, before ?? {})) ?? []),
+      ...repeatedVariableNotes(texts.read()),
+      ...unread,
+      ...hidden,
     ].map(there),
     ...ofAnsible,
   ];
@@ -108,17 +116,17 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
   return [...mentions, ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`)];
 }
 
-/** A leaving host that the inventory has under no name may be hidden behind a template. */
+/** A leaving host that the inventory has under no name may be hidden behind a template or in an unread file. */
 function hiddenHostNotes(all: Inventories, change: Change, before: HostAddresses): string[] {
   const hidden = Object.keys(change.leaves).filter(
     (name) => name in before && namesInInventory(all, identityOf(name, change)).size === 0,
   );
-  const templated = hidden.length === 0 ? [] : templatedHosts(all.resolved);
-  return templated.length === 0
-    ? []
-    : [
-        `the inventory has ${hidden.join(", ")} by no name or address, and the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}), which is not resolved: if one of them is meant, take it out by hand`,
-      ];
+  if (hidden.length === 0) return [];
+  const templated = templatedHosts(all.resolved);
+  const template = `the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}), which is not resolved: if one of them is meant, take it out by hand`;
+  return [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)].map(
+    (why) => `the inventory has ${hidden.join(", ")} by no name or address, and ${why}`,
+  );
 }
 
 function ansibleNotes({ ansible }: World): string[] {

@@ -1,6 +1,7 @@
-/** What Preflight tells of an inventory in which only Ansible itself could find a host. */
+/** What Preflight tells of an inventory with templates, repeated variables, or the lines of a scale-up. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { notesOnReturn } from "../../providers/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
 import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../change/world.ts";
 import { judgeInTexts as judge } from "./judged.ts";
@@ -44,4 +45,25 @@ describe("an ansible_host that is a template", () => {
     assert.deepEqual(judgedInventory(alias), []);
     assert.equal(master(3) in change.leaves, true);
   });
+});
+
+it("a master that its scale-up left in [new_masters] is to be moved, and gets no second line", () => {
+  const text = `[new_masters]\n${master(3)}\n[new_nodes]\n${master(3)}\n${inventoryText(3)}`;
+  const steady = removalPlanOf(4, []);
+  const left = { ...steady.world, inventory: inventoryOfFile("/h", text) };
+  const remedy =
+    /move its line from \[new_masters\] \(line 2\) to \[masters\], and from \[new_nodes\] \(line 4\) to \[nodes\]$/;
+  assert.match(judge(left, steady.change, undefined).refusals.join("\n"), remedy);
+  assert.match(notesOnReturn(left, steady.change).join("\n"), remedy);
+});
+
+it("of a variable that YAML has twice the last counts, both stay, and the lines are told", () => {
+  const staying = `masters:\n  vars:\n    a: canary\n    a: { b: 1,\n      b: 2 }\n  hosts:\n    master-[0:2].example.com:\n`;
+  const text = `${staying}    m3:\n      ansible_host: 10.0.0.1\n      ansible_host: ${masterAddress(3)}\n`;
+  const twice = { ...world, inventory: inventoryOfFile("/h.yml", text) };
+  const { refusals, notes } = judge(twice, change, mastersOf(4));
+  assert.deepEqual(refusals, []);
+  assert.match(notes.join("\n"), /\/h\.yml sets a variable a second time in line 4, 5, 10: the last value counts/);
+  const [step] = planInventory(twice, change);
+  assert.equal(step?.do === "edit-inventory" && step.edit.after, staying);
 });

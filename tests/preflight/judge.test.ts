@@ -594,6 +594,16 @@ describe("the direction", () => {
 
 describe("adoption", () => {
   const { world, change } = removalPlanOf(4, []);
+  it("a master declared at its Node's first address is told the one at which it serves", () => {
+    assert.ok("nodes" in world.cluster);
+    const nodes = world.cluster.nodes.map((node) =>
+      node.name === master(1) ? { ...node, address: "10.84.0.11", addresses: ["10.84.0.11", "192.168.55.12"] } : node,
+    );
+    const twoNetworks = { ...world, cluster: { ...world.cluster, nodes } };
+    const other = { ...change, stays: { ...change.stays, ...asMasters({ [master(1)]: "10.84.0.11" }) } };
+    refused(judge(twoNetworks, other, undefined).refusals, [/address: 192\.168\.55\.12, sshAddress: 10\.84\.0\.11/]);
+    assert.deepEqual(judge(twoNetworks, change, undefined).refusals, []);
+  });
   const fifth = changeWithout(5, []);
   const adopt = (state: World) => adopting(state, change);
   it("no Node object", () =>

@@ -1,4 +1,4 @@
-/** Which inventory an `ansible.cfg` names, read as Ansible reads it: with Python's `configparser`. */
+/** The inventory and the log-in that an `ansible.cfg` names, read as Ansible does: with Python's `configparser`. */
 import { Refusal } from "../../text/refusal.ts";
 
 const remedy = "name a file or folder in openshift-masters:inventory.path";
@@ -23,6 +23,36 @@ export function inventoryOfAnsibleCfg(text: string, path: string): string | unde
   if (value === "") throw new Refusal("ansible-cfg", `${path} says \`inventory\` without a path: ${remedy}`);
   return value === undefined ? undefined : singleInventory(value, path);
 }
+
+const variableOfOption = new Map([
+  ["defaults remote_user", "ansible_user"],
+  ["defaults remote_port", "ansible_port"],
+  ["defaults private_key_file", "ansible_private_key_file"],
+  ["privilege_escalation become", "ansible_become"],
+  ["privilege_escalation become_method", "ansible_become_method"],
+  ["ssh_connection ssh_args", "ansible_ssh_args"],
+  ["ssh_connection ssh_common_args", "ansible_ssh_common_args"],
+  ["ssh_connection ssh_extra_args", "ansible_ssh_extra_args"],
+]);
+
+/** How it logs in, by the names of the variables that override it. @throws Refusal if Ansible could not read it */
+export const logInOfAnsibleCfg = (text: string, path: string): Map<string, string> =>
+  new Map(
+    cfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {
+      const variable = variableOfOption.get(`${section} ${key}`);
+      return variable === undefined
+        ? []
+        : [
+            [
+              variable,
+              value
+                .join(" ")
+                .trim()
+                .replace(/^(["'])(.*)\1$/, "$2"),
+            ],
+          ];
+    }),
+  );
 
 interface CfgOption {
   readonly section: string;

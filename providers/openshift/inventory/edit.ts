@@ -131,6 +131,7 @@ function withFileTexts(now: Inventories, texts: readonly string[]): Inventories 
       const text = texts[at] ?? file.text;
       return text === file.text ? file : readInventoryPart({ path: file.path, text }, now.files.length > 1);
     }),
+    now.beside,
   );
 }
 

@@ -13,6 +13,7 @@ import { identityProbe } from "../host/probe.ts";
 import type { GitFacts } from "./git.ts";
 import { firstContentLine, inventoryForm } from "./model/inventory.ts";
 import { InventoryTexts } from "./texts.ts";
+import { variableFilesProbe, variablesBeside } from "./variables/files.ts";
 
 /** One file of an inventory. */
 export interface InventoryFileFacts extends FileFacts {
@@ -124,14 +125,15 @@ ${sh`root=${path}`}
 if [ -d "$root" ]; then value folder; walk "\${root%/}" 0 ""; else read_too "$root" ""; fi
 value count "$count"
 value strays "$strays"
+if [ -d "$root" ]; then beside=\${root%/}; else beside=$(dirname -- "$root"); fi
+${variableFilesProbe}
 ${words === "" ? "" : besideProbe(words)}`);
 
 /** Where openshift-ansible's package puts its playbooks: Ansible reads variables beside a playbook too. */
 const playbooks = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/openshift-ansible/playbooks"];
 
-/** Numbers of lines come back, never the lines: they hold secrets. */
+/** Finds the numbers of the lines that name a leaving host. */
 const besideProbe = (words: string): string => `
-if [ -d "$root" ]; then beside=\${root%/}; else beside=$(dirname -- "$root"); fi
 for dir in "$beside" ${playbooks.join(" ")}; do
   for entry in "$dir/host_vars"/*; do [ ! -e "$entry" ] || value hostvars "$entry"; done
   { find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' 2>/dev/null || :; } | sort | head -n ${mostVars} | while IFS= read -r file; do
@@ -176,8 +178,9 @@ export function inventoryFacts(stdout: string, path: string, like?: InventoryTex
     return {
       unreachable: `the folder ${path} has no file that Ansible would read${notReadInWords([...notRead, ...others.strays.map((file) => file.path)])}; name a file`,
     };
+  const hashes = files.map(({ sha256 }) => sha256);
   return {
-    texts: new InventoryTexts(files, like),
+    texts: new InventoryTexts(files, like, variablesBeside(all, hashes, like?.beside)),
     ...(isFolder && {
       folder: path,
       scripts: [...scripts, ...others.scripts],

@@ -9,8 +9,8 @@ import type { HostIdentity } from "../host/identity.ts";
 import type { EditedInventories, FileEdit, FirstOfGroup } from "./edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
 import { readInventory } from "./file.ts";
-import { type NamedText, namesInInventory } from "./files.ts";
-import { pythonString } from "./model/host-names.ts";
+import { type NamedText, byAnsibleOrder, namesInInventory } from "./files.ts";
+import { ansibleHostIn } from "./model/host-names.ts";
 import { type HostDeclaration, LineRefusal, inventoryForm } from "./model/inventory.ts";
 
 /** A backup stays what it is: somebody may want to go back to it. */
@@ -73,12 +73,8 @@ function straysNaming(facts: InventoryFacts, hosts: readonly HostIdentity[]): In
   const all = facts.texts.read();
   const names = new Set(hosts.flatMap((host) => [...namesInInventory(all, host)]));
   const isHost = hosts.map((host) => addressMatcher(host));
-  const isMeant = ({ name, variables }: HostDeclaration): boolean => {
-    const address = variables.get("ansible_host") ?? variables.get("ansible_ssh_host");
-    return (
-      names.has(name) || isHost.some((is) => is(name) || (address !== undefined && is(pythonString(address.text))))
-    );
-  };
+  const isMeant = ({ name, variables }: HostDeclaration): boolean =>
+    names.has(name) || isHost.some((is) => is(name) || is(ansibleHostIn(variables)));
   return strays.filter((file) => readAsAnsible(file).hosts.some(isMeant));
 }
 
@@ -105,10 +101,4 @@ function readAsAnsible({ path, text }: NamedText): { hosts: readonly HostDeclara
       count = form === "yaml" ? 0 : Math.min(bad, count) - 1;
     }
   return { hosts: [], isWhole: false };
-}
-
-/** By name and bytewise, folder after folder. */
-function byAnsibleOrder(a: NamedText, b: NamedText): number {
-  const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
-  return first && second ? Buffer.compare(first, second) : 0;
 }

@@ -2,6 +2,7 @@
 import type { HostIdentity } from "../host/identity.ts";
 import { type EditedInventories, type FirstOfGroup, editInventories } from "./edit.ts";
 import { type Inventories, type NamedText, readInventories } from "./files.ts";
+import { type VariablesBeside, nothingBeside } from "./model/inventory.ts";
 
 /** What was made of the texts so far. */
 interface KnownOfTexts {
@@ -13,20 +14,23 @@ interface KnownOfTexts {
 export class InventoryTexts<File extends NamedText = NamedText> {
   /** In the order in which Ansible reads them. */
   readonly files: readonly File[];
+  readonly beside: VariablesBeside;
   readonly #known: KnownOfTexts;
 
   /** @param like earlier texts, whose cache is reused if they are the same */
-  constructor(files: readonly File[], like?: InventoryTexts) {
+  constructor(files: readonly File[], like?: InventoryTexts, beside = like?.beside ?? nothingBeside) {
+    this.beside = beside;
     this.files = files;
     const isSame =
-      like?.files.length === files.length &&
+      like?.beside === beside &&
+      like.files.length === files.length &&
       files.every(({ path, text }, at) => path === like.files[at]?.path && text === like.files[at].text);
     this.#known = isSame ? like.#known : {};
   }
 
   /** @throws Refusal as `readInventories` does */
   read(): Inventories {
-    return (this.#known.read ??= readInventories(this.files));
+    return (this.#known.read ??= readInventories(this.files, this.beside));
   }
 
   /**
@@ -43,7 +47,7 @@ export class InventoryTexts<File extends NamedText = NamedText> {
 
   /** The inventory in another state, as git has it or with more files. The last such state is kept. */
   other<Other extends NamedText>(files: readonly Other[]): InventoryTexts<Other> {
-    const other = new InventoryTexts(files, this.#known.other);
+    const other = new InventoryTexts(files, this.#known.other, this.beside);
     this.#known.other = other;
     return other;
   }

@@ -95,8 +95,10 @@ export function refuseUnknownAddresses({ cluster }: World, { stays }: Change): R
   const isServed = (address: string): boolean =>
     endpoints.addresses.some((endpoint) => isSameAddress(endpoint, address));
   return Object.entries(withRole(stays, "master")).flatMap(([name, declared]) => {
-    const nodeAddress = nodeAddressOf(cluster, name);
-    const isKnown = isServed(declared) || nodes.some(({ address = "" }) => isSameAddress(address, declared));
+    const nodeAddress =
+      nodes.find((node) => node.name === name)?.addresses?.find(isServed) ?? nodeAddressOf(cluster, name);
+    const isKnown =
+      isServed(declared) || nodes.some((node) => node.name !== name && isSameAddress(node.address ?? "", declared));
     if (isKnown || !isServed(nodeAddress)) return [];
     return new Refusal(
       "address-unknown",

@@ -2,13 +2,13 @@
 import { Refusal } from "../../../text/refusal.ts";
 import { addressMatcher } from "../../host/addresses.ts";
 import type { HostIdentity } from "../../host/identity.ts";
-import type { Inventory } from "./inventory.ts";
+import type { Inventory, Variables } from "./inventory.ts";
 import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
 
 /**
  * The names under which the inventory lists the host: its own name or address, or an alias whose `ansible_host` (on
- * whatever line, or of a group) is one of them; a template (`{{ … }}`) is none. Ansible keeps one host per name, so its
- * lines are all of this name.
+ * whatever line, of a group, or in `host_vars`) is one of them; a template (`{{ … }}`) is none. Ansible keeps one host
+ * per name, so its lines are all of this name.
  * @throws Refusal when two names share the address but not the port, or one place (a range, a group) gives it to
  *   several: they are several machines behind one address.
  */
@@ -28,11 +28,12 @@ export function namesOfHost(
       (entry) =>
         entry.name === name && (entry.variables.has("ansible_host") || entry.variables.has("ansible_ssh_host")),
     );
+    const isFromHostVars = declaration === undefined && !isHost(ansibleHostIn(each.inherited));
     aliases.push({
       name,
       port: pythonString(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
       line: declaration?.line ?? 0,
-      file: declaration?.file,
+      file: isFromHostVars ? `host_vars/${name}` : declaration?.file,
     });
   }
   const [first] = aliases;
@@ -41,7 +42,7 @@ export function namesOfHost(
     .find(({ line, file, port }) => (line === first?.line && file === first.file) || port !== first?.port);
   if (first && other) {
     const where = ({ line, file }: { line: number; file: string | undefined }) =>
-      line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : "a group";
+      line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group");
     throw new Refusal(
       "host-address-shared",
       `inventory ${where(other)} gives ${other.name} the address of ${first.name} (${where(first)}), but ` +
@@ -51,6 +52,10 @@ export function namesOfHost(
   }
   return new Set([...exact, ...aliases.map(({ name }) => name)]);
 }
+
+/** Empty where they have none. */
+export const ansibleHostIn = (variables: Variables): string =>
+  pythonString((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
 
 /** Names whose `ansible_host` is a template, which only Ansible can resolve. */
 export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>

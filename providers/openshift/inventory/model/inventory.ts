@@ -22,6 +22,28 @@ export interface VariableValue {
 
 export type Variables = ReadonlyMap<string, VariableValue>;
 
+/** What `group_vars` and `host_vars` beside an inventory say of addresses and log-ins. */
+export interface VariablesBeside {
+  /** Of these files and the inventory's own. */
+  readonly digest: string;
+  readonly groups: ReadonlyMap<string, Variables>;
+  readonly hosts: ReadonlyMap<string, Variables>;
+  /** What `ansible-inventory` says of each host; empty without an answer, absent until it is asked. */
+  readonly byAnsible?: ReadonlyMap<string, Variables>;
+  /** Files whose variables are unknown, each with the reason. */
+  readonly unread: readonly string[];
+  /** The lines of each file that set a variable a second time. */
+  readonly repeated: readonly { readonly path: string; readonly lines: readonly number[] }[];
+}
+
+export const nothingBeside: VariablesBeside = {
+  digest: "",
+  groups: new Map(),
+  hosts: new Map(),
+  unread: [],
+  repeated: [],
+};
+
 /** A place where a host is declared in a group. */
 export interface HostDeclaration {
   readonly group: string;
@@ -54,6 +76,8 @@ export interface Inventory {
   readonly variables: readonly { readonly group: string; readonly key: string; readonly value: VariableValue }[];
   /** Groups that have a `[g:vars]` section, with the line. */
   readonly varsOf: readonly { readonly group: string; readonly line: number }[];
+  /** Lines of YAML that set a variable, or a key within one, a second time. */
+  readonly repeated?: readonly number[];
 }
 
 /** As Ansible decides: YAML if the name allows it (`.yml`, `.yaml`, `.json`, no ending) and the content looks so. */

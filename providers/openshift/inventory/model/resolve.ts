@@ -1,9 +1,17 @@
 /**
  * What an inventory means to Ansible: every host with all its groups and its merged variables. Variables: `all`, then
- * the other groups by depth, `ansible_group_priority` and name, then the host's own; the last wins.
+ * the other groups by depth, `ansible_group_priority` and name, then their `group_vars` in that order, then the host's
+ * own, then its `host_vars`; the last wins.
  */
 import { Refusal } from "../../../text/refusal.ts";
-import type { GroupChild, Inventory, VariableValue, Variables } from "./inventory.ts";
+import {
+  type GroupChild,
+  type Inventory,
+  type VariableValue,
+  type Variables,
+  type VariablesBeside,
+  nothingBeside,
+} from "./inventory.ts";
 
 export interface ResolvedGroup {
   /** Its own in file order, then those of its children. */
@@ -21,6 +29,8 @@ export interface ResolvedHost {
   readonly own: Variables;
   /** Merged from its groups; the same object for hosts of the same groups. */
   readonly inherited: Variables;
+  /** What Ansible itself says of it, or else its `host_vars`. */
+  readonly beside: Variables;
 }
 
 export interface ResolvedInventory {
@@ -28,15 +38,18 @@ export interface ResolvedInventory {
   readonly groups: ReadonlyMap<string, ResolvedGroup>;
 }
 
-export const variableOf = ({ own, inherited }: ResolvedHost, key: string): VariableValue | undefined =>
-  own.get(key) ?? inherited.get(key);
+export const variableOf = ({ beside, own, inherited }: ResolvedHost, key: string): VariableValue | undefined =>
+  beside.get(key) ?? own.get(key) ?? inherited.get(key);
 
 /**
  * What several files, in the order in which Ansible reads them, mean together.
  * @throws Refusal naming the line of a child or `:vars` section whose group is nowhere declared, or of a cycle, and a
  *   group whose priority is no number.
  */
-export function resolveInventory(files: readonly Inventory[]): ResolvedInventory {
+export function resolveInventory(
+  files: readonly Inventory[],
+  beside: VariablesBeside = nothingBeside,
+): ResolvedInventory {
   const graph = graphOf(files);
   const ownVariables = ownVariablesOf(files, graph);
   const direct = directMembersOf(files, graph);
@@ -50,9 +63,13 @@ export function resolveInventory(files: readonly Inventory[]): ResolvedInventory
   const hosts = new Map<string, ResolvedHost>();
   for (const [name, memberOf] of direct.ofHost) {
     const key = memberOf.length === 1 ? (memberOf[0] ?? "") : memberOf.toSorted().join("\n");
-    const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups);
+    const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups, beside);
     ofGroups.set(key, shared);
-    hosts.set(name, { ...shared, own: ownVariables.hosts.get(name) ?? NONE });
+    hosts.set(name, {
+      ...shared,
+      own: ownVariables.hosts.get(name) ?? NONE,
+      beside: beside.byAnsible?.get(name) ?? beside.hosts.get(name) ?? NONE,
+    });
   }
   return { hosts, groups };
 }
@@ -281,6 +298,7 @@ function inheritFromGroups(
   direct: readonly string[],
   { above, depth }: GroupGraph,
   groups: ReadonlyMap<string, ResolvedGroup>,
+  beside: VariablesBeside,
 ): Pick<ResolvedHost, "groups" | "inherited"> {
   const names = [...new Set(["all", ...direct.flatMap((group) => [...(above.get(group) ?? [])])])];
   const rank = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];
@@ -290,6 +308,9 @@ function inheritFromGroups(
   });
   return {
     groups: names.toSorted(),
-    inherited: new Map(ordered.flatMap((name) => [...(groups.get(name)?.variables ?? [])])),
+    inherited: new Map([
+      ...ordered.flatMap((name) => [...(groups.get(name)?.variables ?? [])]),
+      ...ordered.flatMap((name) => [...(beside.groups.get(name) ?? [])]),
+    ]),
   };
 }

@@ -19,7 +19,8 @@ import {
   type Variables,
   refuseLine,
 } from "../model/inventory.ts";
-import { pairsOfMapping, resolveAlias, spellOnOneLine, type MappingPair } from "./values.ts";
+import { usedVariableNames } from "../variables/values.ts";
+import { pairsOfMapping, resolveAlias, spellOnOneLine, type MappingPair, type OnRepeatedKey } from "./values.ts";
 
 /** A pair of a `hosts:` mapping: the host's (or range's) key with its variables, and its place in the text. */
 export interface HostPair extends HostPattern {
@@ -45,10 +46,15 @@ export interface YamlInventory {
   readonly inventory: Inventory;
 }
 
-interface YamlReading {
+interface ParsedYaml {
   readonly text: string;
   readonly document: Document.Parsed;
   readonly lineAt: (offset: number) => number;
+  /** Collects the lines that set a variable a second time. */
+  readonly repeated: Set<number>;
+}
+
+interface YamlReading extends ParsedYaml {
   readonly pairs: HostPair[];
   readonly known: Map<string, number>;
   readonly children: GroupChild[];
@@ -62,6 +68,46 @@ interface YamlReading {
  * @throws Refusal naming the line that is no YAML, no group, or encrypted.
  */
 export function readYamlPairs(text: string): YamlInventory {
+  const reading: YamlReading = {
+    ...parseAsAnsible(text),
+    pairs: [],
+    known: new Map(),
+    children: [],
+    variables: [],
+    count: 0,
+  };
+  const { document } = reading;
+  for (const { name, value, line } of readMappingEntries(reading, document.contents, 1, "the inventory")) {
+    if (name === "plugin")
+      refuseLine(
+        "inventory-plugin",
+        line,
+        "configures an inventory plugin, so the hosts are listed elsewhere",
+        "edit them there",
+      );
+    readGroup(reading, name, value, line, []);
+  }
+  const { pairs, known, children, variables } = reading;
+  const hosts = pairs.flatMap(declarationsOf);
+  return {
+    text,
+    document,
+    pairs,
+    inventory: { hosts, known, declared: known, children, variables, varsOf: [], repeated: [...reading.repeated] },
+  };
+}
+
+/** The variables that are used here, of a file in `host_vars` or `group_vars`. @throws Refusal naming the line */
+export function readVariableFile(text: string): { variables: Variables; repeated: readonly number[] } {
+  // it is never edited, so its line ends need not be kept
+  const parsed = parseAsAnsible(text.replace(/\r\n?/g, "\n"));
+  const { contents } = parsed.document;
+  const line = parsed.lineAt(contents?.range[0] ?? 0);
+  const variables = readVariables(parsed, contents, line, "variables", usedVariableNames);
+  return { variables, repeated: [...parsed.repeated] };
+}
+
+function parseAsAnsible(text: string): ParsedYaml {
   if (text.startsWith("$ANSIBLE_VAULT"))
     refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
   // a lone CR ends a line for Ansible but not for this library, so a comment would swallow the rest
@@ -78,30 +124,7 @@ export function readYamlPairs(text: string): YamlInventory {
   const [error] = document.errors;
   if (error)
     refuseLine("inventory-line", error.linePos?.[0].line ?? 1, `is no YAML: ${error.message.split("\n")[0] ?? ""}`);
-  const lineAt = (offset: number): number => lines.linePos(offset).line;
-  const reading: YamlReading = {
-    text,
-    document,
-    lineAt,
-    pairs: [],
-    known: new Map(),
-    children: [],
-    variables: [],
-    count: 0,
-  };
-  for (const { name, value, line } of readMappingEntries(reading, document.contents, 1, "the inventory")) {
-    if (name === "plugin")
-      refuseLine(
-        "inventory-plugin",
-        line,
-        "configures an inventory plugin, so the hosts are listed elsewhere",
-        "edit them there",
-      );
-    readGroup(reading, name, value, line, []);
-  }
-  const { pairs, known, children, variables } = reading;
-  const hosts = pairs.flatMap(declarationsOf);
-  return { text, document, pairs, inventory: { hosts, known, declared: known, children, variables, varsOf: [] } };
+  return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
 }
 
 function declarationsOf({ group, line, when, names, variables, port }: HostPair): HostDeclaration[] {
@@ -177,7 +200,7 @@ function readNames(reading: YamlReading, node: unknown, line: number, what: stri
 /** The pairs of a mapping, none for an empty one. */
 function readMappingEntries(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
   const { document, lineAt } = reading;
-  return readMapping(document, node, line, what).map((each) => {
+  return readMapping(document, node, line, what, refuseRepeatedKey).map((each) => {
     const { key, value } = each;
     const keyLine = lineAt(key.range?.[0] ?? 0);
     if (typeof key.value !== "string" || key.value === "")
@@ -186,11 +209,22 @@ function readMappingEntries(reading: YamlReading, node: unknown, line: number, w
   });
 }
 
-function readMapping(document: Document, node: unknown, line: number, what: string): MappingPair[] {
+/** A host or group that stands twice cannot be edited: taking out the last would bring the first to life. */
+function refuseRepeatedKey({ value }: Scalar): never {
+  throw new SyntaxError(`the key ${String(value)} twice`);
+}
+
+function readMapping(
+  document: Document,
+  node: unknown,
+  line: number,
+  what: string,
+  onRepeated: OnRepeatedKey,
+): MappingPair[] {
   const map = resolveAlias(document, node);
   if (!isNode(map) || (isScalar(map) && map.value === null) || (isCollection(map) && map.items.length === 0)) return [];
   if (!isMap(map)) return refuseLine("inventory-line", line, `gives ${what} as something other than a mapping`);
-  return orRefuseLine(line, `has in ${what}`, () => pairsOfMapping(document, map));
+  return orRefuseLine(line, `has in ${what}`, () => pairsOfMapping(document, map, onRepeated));
 }
 
 function orRefuseLine<T>(line: number, what: string, read: () => T): T {
@@ -205,14 +239,28 @@ function orRefuseLine<T>(line: number, what: string, read: () => T): T {
 const NONE: Variables = new Map();
 
 /** With what aliases and `<<` bring. */
-function readVariables({ document }: YamlReading, node: unknown, line: number, what: string): Variables {
-  const pairs = readMapping(document, node, line, what);
+function readVariables(
+  { document, lineAt, repeated }: ParsedYaml,
+  node: unknown,
+  line: number,
+  what: string,
+  only?: ReadonlySet<string>,
+): Variables {
+  const onRepeated: OnRepeatedKey = (key) => void repeated.add(lineAt(key.range?.[0] ?? 0));
+  const pairs = readMapping(document, node, line, what, onRepeated).filter(
+    ({ key }) => only?.has(keyText(key)) ?? true,
+  );
   if (pairs.length === 0) return NONE;
   return orRefuseLine(
     line,
     `has in ${what}`,
     () =>
-      new Map(pairs.map(({ key, value }) => [keyText(key), { form: "yaml", text: spellOnOneLine(document, value) }])),
+      new Map(
+        pairs.map(({ key, value }) => [
+          keyText(key),
+          { form: "yaml", text: spellOnOneLine(document, value, onRepeated) },
+        ]),
+      ),
   );
 }
 

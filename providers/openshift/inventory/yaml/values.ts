@@ -22,8 +22,16 @@ export interface MappingPair {
   readonly map: YAMLMap;
 }
 
+/** Is told of a key that its mapping has had already. */
+export type OnRepeatedKey = (key: Scalar) => void;
+
 /** @throws SyntaxError for what PyYAML does not take; the caller knows the line */
-export function pairsOfMapping(document: Document, map: YAMLMap, path: readonly YAMLMap[] = []): MappingPair[] {
+export function pairsOfMapping(
+  document: Document,
+  map: YAMLMap,
+  onRepeated: OnRepeatedKey,
+  path: readonly YAMLMap[] = [],
+): MappingPair[] {
   if (path.includes(map)) throw new SyntaxError("an alias of itself");
   const direct: MappingPair[] = [];
   // the library would compare every key with every other
@@ -32,12 +40,14 @@ export function pairsOfMapping(document: Document, map: YAMLMap, path: readonly 
   for (const pair of map.items) {
     const { key, value } = pair;
     if (!isScalar(key)) throw new SyntaxError("a key that is no plain name");
-    if (isMergeKey(key)) merged.push(...mergedOf(document, value, [...path, map]));
-    else if (there.size === there.add(key.value).size) throw new SyntaxError(`the key ${String(key.value)} twice`);
-    else direct.push({ key, value: isNode(value) ? value : undefined, pair, map });
+    if (isMergeKey(key)) merged.push(...mergedOf(document, value, onRepeated, [...path, map]));
+    else {
+      if (there.size === there.add(key.value).size) onRepeated(key);
+      direct.push({ key, value: isNode(value) ? value : undefined, pair, map });
+    }
   }
   // the first place and the last value count
-  return merged.length === 0
+  return merged.length === 0 && there.size === direct.length
     ? direct
     : [...new Map([...merged, ...direct].map((entry) => [String(entry.key.value), entry])).values()];
 }
@@ -45,14 +55,19 @@ export function pairsOfMapping(document: Document, map: YAMLMap, path: readonly 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
 /** The pairs that `<<` brings. The first of several mappings wins, so it is put last. */
-function mergedOf(document: Document, value: unknown, path: readonly YAMLMap[]): MappingPair[] {
+function mergedOf(
+  document: Document,
+  value: unknown,
+  onRepeated: OnRepeatedKey,
+  path: readonly YAMLMap[],
+): MappingPair[] {
   const target = resolveAlias(document, value);
-  if (isMap(target)) return pairsOfMapping(document, target, path);
+  if (isMap(target)) return pairsOfMapping(document, target, onRepeated, path);
   if (!isSeq(target)) throw new SyntaxError("a << that is no mapping");
   return target.items.toReversed().flatMap((item) => {
     const each = resolveAlias(document, item);
     if (!isMap(each)) throw new SyntaxError("a << that is no mapping");
-    return pairsOfMapping(document, each, path);
+    return pairsOfMapping(document, each, onRepeated, path);
   });
 }
 
@@ -61,19 +76,20 @@ export const resolveAlias = (document: Document, node: unknown): unknown =>
   isAlias(node) ? node.resolve(document) : node;
 
 /** A node as one line of flow YAML; texts are equal when what Ansible makes of them is. */
-export function spellOnOneLine(document: Document, node: unknown): string {
+export function spellOnOneLine(document: Document, node: unknown, onRepeated: OnRepeatedKey): string {
   const target = resolveAlias(document, node);
   if (!isNode(target)) return "null";
-  return tagOf(target) + (isScalar(target) ? scalarText(target) : collectionText(document, target));
+  return tagOf(target) + (isScalar(target) ? scalarText(target) : collectionText(document, target, onRepeated));
 }
 
-function collectionText(document: Document, node: Node): string {
+function collectionText(document: Document, node: Node, onRepeated: OnRepeatedKey): string {
+  const spell = (inner: unknown): string => spellOnOneLine(document, inner, onRepeated);
   if (isMap(node))
-    return `{${pairsOfMapping(document, node)
-      .map(({ key, value }) => `${spellOnOneLine(document, key)}: ${spellOnOneLine(document, value)}`)
+    return `{${pairsOfMapping(document, node, onRepeated)
+      .map(({ key, value }) => `${spell(key)}: ${spell(value)}`)
       .join(", ")}}`;
   if (!isCollection(node)) return "null";
-  return `[${node.items.map((item) => (isPair(item) ? "null" : spellOnOneLine(document, item))).join(", ")}]`;
+  return `[${node.items.map((item) => (isPair(item) ? "null" : spell(item))).join(", ")}]`;
 }
 
 function tagOf({ tag }: Node): string {

@@ -5,6 +5,7 @@
  * - it cannot be reached: the administrator decides, by `host-gone:<name>`
  * - it is being added, or cannot be identified: refused, or left alone if nothing of it runs
  */
+import { missingMasters } from "../../../ansible-inventory/plan-return.ts";
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
 import { canonicalAddress } from "../../../openshift/host/addresses.ts";
@@ -91,6 +92,12 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
   if (!isNamedMaster(undeclared))
     return alive || isSeenIn(undeclared, "new") ? undefined : verdict("told", onlyTextNote(undeclared));
   if (isOtherHostsServer(undeclared, change)) return undefined;
+  const unlisted = mastersBehindAlias(undeclared, world, change);
+  if (unlisted.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
+    return verdict(
+      "told",
+      `${undeclaredInWords(undeclared)} in ${allPlacesInWords(undeclared)} has no address there, and may be ${unlisted.join(" or ")}: give it an ansible_host, or declare the master by that name`,
+    );
   const unclear = whyUnclear(undeclared, change);
   if (unclear !== undefined)
     return refused(
@@ -138,6 +145,12 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
     `${undeclaredInWords(undeclared)} is not declared and is a master: in ${allPlacesInWords(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
       `${advice}. A master is never retired only because nobody declared it`,
   );
+}
+
+/** The declared masters that a bare name of the inventory may stand for: those that are not found there. */
+function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
+  const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
+  return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
 }
 
 /** A host can only be called missing from places that could be read. */

@@ -1,0 +1,45 @@
+/** Reads an inventory on its machine, with the variables beside it. */
+import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
+import { largestFile } from "../openshift/host/framed-answers.ts";
+import { ansibleTimeout } from "../openshift/inventory/ansible-check.ts";
+import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../openshift/inventory/facts.ts";
+import { type Variables, nothingBeside } from "../openshift/inventory/model/inventory.ts";
+import { InventoryTexts } from "../openshift/inventory/texts.ts";
+import { ansibleVariablesScript, readAnsibleVariables } from "../openshift/inventory/variables/ansible.ts";
+import { type ScriptRunner, askHost } from "../remote/host/host.ts";
+import { thisMachine } from "../remote/machine/local-host.ts";
+
+/**
+ * Never throws. Ansible is asked only where there are files of variables, and again only when a file has changed.
+ * @param words see `inventoryProbe`
+ * @param like the texts of an earlier look
+ */
+export async function askForInventory(
+  machine: ScriptRunner,
+  path: string,
+  words = "",
+  like?: InventoryTexts,
+): Promise<InventoryFacts | Unreachable> {
+  const options = { what: "reading the inventory", deadline: 60, limit: 10 * largestFile };
+  const read = (stdout: string) => inventoryFacts(stdout, path, like);
+  const facts = await askHost(machine, inventoryProbe(path, words), options, read);
+  if (!isReachable(facts)) return facts;
+  const { files, beside } = facts.texts;
+  if (beside === nothingBeside || beside.byAnsible !== undefined) return facts;
+  const byAnsible = await askForVariables(machine, path);
+  if (!isReachable(byAnsible)) return byAnsible;
+  const unread = byAnsible.size === 0 ? beside.unread : [];
+  return { ...facts, texts: new InventoryTexts(files, undefined, { ...beside, byAnsible, unread }) };
+}
+
+/** They hold paths, by which Ansible finds its configuration and the vault's password. */
+const passedToAnsible = ["HOME", "ANSIBLE_CONFIG", "ANSIBLE_VAULT_PASSWORD_FILE", "ANSIBLE_VAULT_IDENTITY_LIST"];
+
+function askForVariables(machine: ScriptRunner, path: string): Promise<Map<string, Variables> | Unreachable> {
+  const isHere = machine.name === thisMachine.name;
+  const names = passedToAnsible.filter((name) => isHere && name in process.env);
+  const environment = names.map((name) => `${name}=${process.env[name] ?? ""}`);
+  const script = ansibleVariablesScript(path, environment, isHere ? process.cwd() : ".");
+  const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20 };
+  return askHost(machine, script, options, readAnsibleVariables);
+}

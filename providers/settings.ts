@@ -103,13 +103,15 @@ const rehearsalHost = z.strictObject(
 /** Every key below `openshift-masters:`, with its default. */
 export const settingsSchema = z.strictObject({
   ssh: z.strictObject({
-    user: oneLine.default("root"),
+    config: z.union([z.boolean(), oneLine]).optional(),
+    // user, port and knownHosts get their defaults in remote/ssh/route.ts, after ssh's configuration was asked
+    user: oneLine.optional(),
     become: z.boolean().default(false),
     privateKeyPath: oneLine.optional(),
     agent: z.boolean().optional(),
     sshPassphrase: z.string().optional(),
-    knownHosts: oneLine.default("~/.ssh/known_hosts"),
-    port: port.default(22),
+    knownHosts: oneLine.optional(),
+    port: port.optional(),
     bastion: bastion.optional(),
   }),
   masters: z

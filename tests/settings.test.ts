@@ -386,7 +386,7 @@ describe("the refusal", () => {
 describe("what is right", () => {
   it("the smallest configuration gets the defaults", () => {
     assert.deepEqual(checkSettings({ masters: { m: { address: "10.0.0.1" } }, inventory: { path: "./hosts" } }), {
-      ssh: { user: "root", become: false, knownHosts: "~/.ssh/known_hosts", port: 22 },
+      ssh: { become: false },
       masters: { m: { address: "10.0.0.1" } },
       loadBalancers: {},
       nodes: {},

@@ -19,6 +19,7 @@ type ReachingCode =
   | "leaving-unreachable"
   | "known-hosts"
   | "private-key"
+  | "ssh-config"
   | "address-of-another"
   | "address-unknown"
   | "one-machine"

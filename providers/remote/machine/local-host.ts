@@ -74,8 +74,8 @@ function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): 
   const end = (why: Error) => {
     if (cut !== undefined) return;
     cut = why;
-    signal(child, "SIGTERM");
-    killer = setTimeout(() => signal(child, "SIGKILL"), grace);
+    signalGroup(child, "SIGTERM");
+    killer = setTimeout(() => signalGroup(child, "SIGKILL"), grace);
   };
   const timer = setTimeout(() => end(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
   for (const name of ["stdout", "stderr"] as const)
@@ -112,7 +112,7 @@ function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdi
 }
 
 /** Its whole process group: what it started too. */
-function signal({ pid }: ChildProcessWithoutNullStreams, name: NodeJS.Signals): void {
+export function signalGroup({ pid }: ChildProcessWithoutNullStreams, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);
   } catch {

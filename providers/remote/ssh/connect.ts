@@ -1,9 +1,14 @@
 /** Opens connections: host key checked, log-in by key or agent, through a bastion if there is one. */
 import type { Duplex } from "node:stream";
-import ssh2, { type AuthHandlerMiddleware, type AuthenticationType, type ConnectConfig } from "ssh2";
+import ssh2, {
+  type AnyAuthMethod,
+  type AuthHandlerMiddleware,
+  type AuthenticationType,
+  type ConnectConfig,
+} from "ssh2";
 import { errorCode } from "../host/errors.ts";
 import { SshConnection } from "./connection.ts";
-import { type HostKeyCheck, hostKeyCheck } from "./host-key.ts";
+import type { HostKeyCheck } from "./host-key.ts";
 import type { SshIdentity } from "./private-key.ts";
 
 /** Milliseconds from the first packet to being logged in. */
@@ -12,13 +17,11 @@ const connectDeadline = 10_000;
 /** Where to connect to. */
 export interface Endpoint {
   readonly user: string;
-  /** Names known_hosts may have it under, the deciding one first. */
-  readonly names: readonly string[];
   readonly address: string;
   readonly port: number;
-  readonly knownHosts: string;
+  readonly check: HostKeyCheck;
   readonly identity: SshIdentity;
-  /** A channel through the bastion, instead of a connection of our own. */
+  /** A channel through the bastion or a ProxyCommand, instead of a connection of our own. */
   readonly sock?: Duplex;
 }
 
@@ -39,13 +42,13 @@ export class OnlyGroupExchange extends NoConnection {}
 /**
  * Connects and logs in, within 10 s.
  * @param slowly allow group exchange: checking the host's prime blocks this process for 1 to 5 s
- * @throws OnlyGroupExchange if the host needs that; else NoConnection; Refusal when known_hosts cannot be read
+ * @throws OnlyGroupExchange if the host needs that; else NoConnection
  */
 export async function openConnection(endpoint: Endpoint, slowly = false): Promise<SshConnection> {
-  const check = await hostKeyCheck(endpoint.knownHosts, endpoint.names, endpoint.port);
+  const { check } = endpoint;
   if (check.types.length > 0 && check.algorithms.length === 0)
     throw new NoConnection(
-      `no SSH connection to ${userAtAddress(endpoint)}: ${endpoint.knownHosts} has only keys of a type that is not supported (${check.types.join(", ")})`,
+      `no SSH connection to ${userAtAddress(endpoint)}: ${check.file} has only keys of a type that is not supported (${check.types.join(", ")})`,
       "add the host's ssh-ed25519, ecdsa or rsa key",
     );
   const logIn = new LogInAttempt(endpoint.user, endpoint.identity);
@@ -64,7 +67,7 @@ export async function openConnection(endpoint: Endpoint, slowly = false): Promis
     client.once("ready", () => {
       clearTimeout(timer);
       client.setNoDelay(true);
-      resolve(new SshConnection(client));
+      resolve(new SshConnection(client, endpoint.user));
     });
     try {
       client.connect({ ...clientOptions(endpoint, check, logIn, slowly), readyTimeout: patience });
@@ -107,14 +110,10 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
 const groupExchange = "diffie-hellman-group-exchange-sha256";
 
 function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowly: boolean): ConnectConfig {
-  const { privateKey, passphrase, agent } = endpoint.identity;
   return {
     host: endpoint.address,
     port: endpoint.port,
     username: endpoint.user,
-    ...(privateKey && { privateKey }),
-    ...(passphrase !== undefined && { passphrase }),
-    ...(agent !== undefined && { agent }),
     authHandler: logIn.offers(),
     ...(endpoint.sock ? { sock: endpoint.sock } : {}),
     agentForward: false,
@@ -151,7 +150,7 @@ function connectionFailure(
   if (refused) return new NoConnection(`${at}: ${refused.seen}`, refused.remedy, cause);
   if (/no matching host key/.test(cause.message))
     return new NoConnection(
-      `${at}: it has no host key of the types ${endpoint.knownHosts} knows it by (${check.types.join(", ")})`,
+      `${at}: it has no host key of the types ${check.file} knows it by (${check.types.join(", ")})`,
       "this may be another machine; compare its keys on the host's own console before changing the file",
       cause,
     );
@@ -178,10 +177,12 @@ class LogInAttempt {
 
   /** Offers one way after the other; the last, which is none, makes the host say what it wants. */
   offers(): AuthHandlerMiddleware {
-    const ways: AuthenticationType[] = [
-      ...(this.#identity.privateKey ? (["publickey"] as const) : []),
-      ...(this.#identity.agent === undefined ? [] : (["agent"] as const)),
-      "none",
+    const { keys, agent } = this.#identity;
+    const username = this.#user;
+    const ways: AnyAuthMethod[] = [
+      ...keys.map((key) => ({ type: "publickey", username, key }) as const),
+      ...(agent === undefined ? [] : [{ type: "agent", username, agent } as const]),
+      { type: "none", username },
     ];
     return (left: readonly AuthenticationType[] | null, _partial, next) => {
       this.#wanted = left ?? [];
@@ -191,7 +192,7 @@ class LogInAttempt {
 
   /** Undefined: the log-in failed for another reason. */
   explain(cause: Error): { seen: string; remedy: string } | undefined {
-    const { privateKey, agentKeys = 0, certificate } = this.#identity;
+    const { keys, agentKeys = 0, certificate, passedOver = [] } = this.#identity;
     const user = this.#user;
     if (/too many authentication failures/i.test(cause.message))
       return {
@@ -211,8 +212,8 @@ class LogInAttempt {
         remedy: `put the public key itself into ${user}'s authorized_keys there`,
       };
     return {
-      seen: privateKey ? `it does not accept our key for ${user}` : `it accepts no key of the agent for ${user}`,
-      remedy: `put the public key into ${user}'s authorized_keys there`,
+      seen: keys.length > 0 ? `it does not accept our key for ${user}` : `it accepts no key of the agent for ${user}`,
+      remedy: [`put the public key into ${user}'s authorized_keys there`, ...passedOver].join("; "),
     };
   }
 }

@@ -9,6 +9,7 @@ const mostChannels = 8;
 /** A connection that is logged in, shared by several commands at a time. */
 export class SshConnection {
   readonly client: Client;
+  readonly user: string;
   /** Why the connection is gone; undefined = as far as we know it is there. */
   lost: Error | undefined;
   /** performance.now() of the last time that a command began or ended. */
@@ -18,7 +19,8 @@ export class SshConnection {
   readonly #queue: (() => void)[] = [];
   readonly #listeners = new Set<(cause: Error) => void>();
 
-  constructor(client: Client) {
+  constructor(client: Client, user: string) {
+    this.user = user;
     this.client = client;
     let cause: Error | undefined;
     client.on("error", (error: Error) => (cause ??= error));

@@ -2,19 +2,23 @@
  * The hosts, through SSH: one connection each, opened when first needed, shared by everyone, opened anew after it was
  * lost. Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
  */
+import type { Duplex } from "node:stream";
 import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import { commandSent } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { runConcurrently } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { type Endpoint, NoConnection, OnlyGroupExchange, openConnection, openTunnel } from "./connect.ts";
+import { NoConnection, OnlyGroupExchange, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { startCommand } from "./exec.ts";
+import { type HostKeyCheck, hostKeyCheck } from "./host-key.ts";
 import { collectOutput } from "./output.ts";
 import { type SshIdentity, loadIdentity } from "./private-key.ts";
+import { startProxyCommand } from "./proxy-command.ts";
+import { type BastionRoute, type SshRoute, SshRoutes } from "./route.ts";
 import type { HostContext } from "./send-command.ts";
-import { type Bastion, type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
+import { type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
 import { SshHost } from "./ssh-host.ts";
 
 /** All connections of a process. */
@@ -24,6 +28,7 @@ export class Connections {
   /** Commands sent to each host, so far. */
   readonly sentTo = new Map<string, number>();
   readonly #settings: SshSettings;
+  readonly #routes: SshRoutes;
   readonly #hosts = new Map<string, RemoteHost>();
   readonly #journals = new Map<RemoteHost, Journal>();
   /** Connections that are open or being opened, by host; failed and lost ones are taken out. */
@@ -38,6 +43,7 @@ export class Connections {
   /** @param say reports that a host's journal cannot be written */
   constructor(settings: SshSettings, say = (text: string): void => console.log(text)) {
     this.#settings = settings;
+    this.#routes = new SshRoutes(settings);
     this.#say = say;
   }
 
@@ -53,10 +59,11 @@ export class Connections {
     const known = this.#hosts.get(key);
     if (known) return known;
     const journal = new Journal(target.name, (name, why) => this.#tellFlaw(name, why));
+    const logIn = async () => requireQuietLogIn(await this.#logIn(await this.#routes.to(target)));
     const host = new SshHost(target, {
       name: target.name,
-      open: () => this.#connection(key, () => this.#reach(target, settings)),
-      openAside: () => this.#connection(`${key} aside`, () => this.#reach(target, settings)),
+      open: () => this.#connection(key, logIn),
+      openAside: () => this.#connection(`${key} aside`, logIn),
       guard: (decided) => this.#guard?.(decided),
       settings,
       sent: (changes) => {
@@ -69,6 +76,24 @@ export class Connections {
     this.#journals.set(host, journal);
     this.#hosts.set(key, host);
     return host;
+  }
+
+  /**
+   * The key that a host shows. Only its bastions are logged in to.
+   * @param check decides which type of key is asked for
+   * @throws NoConnection; Refusal
+   */
+  async shownKey(route: SshRoute, check: HostKeyCheck): Promise<Buffer> {
+    const shown: Buffer[] = [];
+    const accepts = (key: Buffer): boolean => {
+      shown.push(key);
+      return false;
+    };
+    const failure: unknown = await this.#open(route, { ...check, accepts }, { keys: [] }).catch(
+      (error: unknown) => error,
+    );
+    if (shown[0] === undefined) throw failure;
+    return shown[0];
   }
 
   #tellFlaw(host: string, why: string): void {
@@ -116,22 +141,14 @@ export class Connections {
       await Promise.all(all.filter(([key]) => isBastion(key) === last).map(([, connection]) => hangUp(connection)));
   }
 
-  #connection(key: string, open: () => Promise<Endpoint>): Promise<SshConnection> {
+  #connection(key: string, open: () => Promise<SshConnection>): Promise<SshConnection> {
     if (this.#closed) return Promise.reject(new NoConnection("the connections were closed"));
     const there = this.#connections.get(key);
     if (there) return there;
-    const connection = open()
-      .then((endpoint) => openConnection(endpoint))
-      .catch((error: unknown) => {
-        if (!(error instanceof OnlyGroupExchange)) throw error;
-        return this.#oneByOne(async () => openConnection(await open(), true));
-      })
-      // a bastion only forwards, and may allow nothing else
-      .then((opened) => (isBastion(key) ? opened : requireQuietLogIn(opened)))
-      .then((opened) => {
-        this.stats.connections += 1;
-        return opened;
-      });
+    const connection = open().then((opened) => {
+      this.stats.connections += 1;
+      return opened;
+    });
     const forget = () => {
       if (this.#connections.get(key) === connection) this.#connections.delete(key);
     };
@@ -150,37 +167,40 @@ export class Connections {
     return done;
   }
 
-  async #reach(target: SshTarget, settings: SshSettings): Promise<Endpoint> {
-    const { user, port, bastion } = settings;
-    const address = target.logIn?.sshAddress ?? target.address;
-    const direct = { ...(await this.#common(settings)), user, names: [target.name, address], address, port };
-    if (!bastion) return direct;
-    const connection = await this.#connection(bastionKey(bastion), () => this.#reachBastion(bastion, settings)).catch(
-      (error: unknown) => {
-        if (!(error instanceof NoConnection)) throw error;
-        throw new NoConnection(`bastion: ${error.message}`, error.remedy, error);
-      },
-    );
-    return { ...direct, sock: await openTunnel(connection, address, port) };
+  async #logIn(route: SshRoute): Promise<SshConnection> {
+    const choice = JSON.stringify(route.keys);
+    const loading = this.#identities.get(choice) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
+    this.#identities.set(choice, loading);
+    const identity = await loading;
+    return this.#open(route, await hostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
+      if (!(error instanceof NoConnection) || route.ignored.length === 0) throw error;
+      const ignored = `not taken over from ssh's configuration: ${route.ignored.join(", ")}`;
+      throw new NoConnection(`${error.message} (${ignored})`, error.remedy, error);
+    });
   }
 
-  async #reachBastion(b: Bastion, settings: SshSettings): Promise<Endpoint> {
-    const bastionSettings = sshSettingsFor(settings, { privateKeyPath: b.privateKeyPath });
-    return {
-      ...(await this.#common(bastionSettings)),
-      user: b.user,
-      names: [b.host],
-      address: b.host,
-      port: b.port ?? 22,
+  #open(route: SshRoute, check: HostKeyCheck, identity: SshIdentity): Promise<SshConnection> {
+    const attempt = async (slowly: boolean): Promise<SshConnection> => {
+      const sock = await this.#socketFor(route);
+      return openConnection({ ...route, check, identity, ...(sock && { sock }) }, slowly).catch((error: unknown) => {
+        sock?.destroy();
+        throw error;
+      });
     };
+    return attempt(false).catch((error: unknown) => {
+      if (!(error instanceof OnlyGroupExchange)) throw error;
+      return this.#oneByOne(() => attempt(true));
+    });
   }
 
-  async #common(settings: SshSettings): Promise<{ knownHosts: string; identity: SshIdentity }> {
-    const { knownHosts, privateKeyPath, agent } = settings;
-    const key = JSON.stringify([privateKeyPath, agent]);
-    const identity = this.#identities.get(key) ?? loadIdentity(settings);
-    this.#identities.set(key, identity);
-    return { knownHosts, identity: await identity };
+  /** Undefined where the host is connected to directly. No command is sent to a bastion: it may allow none. */
+  async #socketFor({ through, proxyCommand, address, port }: SshRoute): Promise<Duplex | undefined> {
+    if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand);
+    const bastion = await this.#connection(bastionKey(through), () => this.#logIn(through)).catch((error: unknown) => {
+      if (!(error instanceof NoConnection)) throw error;
+      throw new NoConnection(`bastion: ${error.message}`, error.remedy, error);
+    });
+    return openTunnel(bastion, address, port);
   }
 }
 
@@ -191,7 +211,7 @@ const journalsAtOnce = 20;
 const mostJournalReports = 5;
 
 /** No host has such a key: their names hold no blank. */
-const bastionKey = (bastion: Bastion): string => ` bastion ${JSON.stringify(bastion)}`;
+const bastionKey = ({ id }: BastionRoute): string => ` bastion ${id}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 
 async function hangUp(connection: Promise<SshConnection> | undefined): Promise<void> {

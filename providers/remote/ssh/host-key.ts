@@ -6,7 +6,16 @@ import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
-import { findKnownKeys, keyType, type KnownKeys } from "./known-hosts.ts";
+import { findKnownKeys, keyType, type HostKeyVerdict, type KnownKeys } from "./known-hosts.ts";
+
+/** Where a host's key is looked up. */
+export interface HostKeyLookup {
+  /** known_hosts files; the first that has the host decides, and any may revoke a key. */
+  readonly files: readonly string[];
+  /** The deciding one first. */
+  readonly names: readonly string[];
+  readonly port: number;
+}
 
 /** What must be true of the key a host shows. */
 export interface HostKeyCheck {
@@ -15,7 +24,9 @@ export interface HostKeyCheck {
   /** The host verifier. Remembers why it said no. */
   accepts(key: Buffer): boolean;
   /** Why the key was, or would be, refused; undefined = it was accepted or never shown. */
-  refused(): { seen: string; remedy: string } | undefined;
+  refused(): { verdict: HostKeyVerdict; seen: string; remedy: string } | undefined;
+  /** The file that decides. */
+  readonly file: string;
   /** Key types known_hosts has, for messages. */
   readonly types: readonly string[];
 }
@@ -29,26 +40,30 @@ const algorithmsOf: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> 
 };
 
 /**
- * Looks a host up. The file is read each time: what the administrator adds to it counts at the next attempt.
- * @throws Refusal when the file cannot be read
+ * Looks a host up. The files are read each time: what the administrator adds to them counts at the next attempt.
+ * @throws Refusal when none of them can be read
  */
-export async function hostKeyCheck(knownHosts: string, names: readonly string[], port: number): Promise<HostKeyCheck> {
-  const file = expandHome(knownHosts);
-  const text = await readFile(file, "utf8").catch((cause: unknown) => {
-    throw new Refusal(
-      "known-hosts",
-      `ssh.knownHosts: ${file} cannot be read (${errorCode(cause)}); host keys are always verified`,
-      { cause },
+export async function hostKeyCheck({ files, names, port }: HostKeyLookup): Promise<HostKeyCheck> {
+  const all: Pick<ShownHostKey, "file" | "known">[] = [];
+  const flaws: string[] = [];
+  for (const file of files.map(expandHome))
+    await readFile(file, "utf8").then(
+      (text) => all.push({ file, known: findKnownKeys(text, names, port) }),
+      (cause: unknown) => flaws.push(`${file} cannot be read (${errorCode(cause)})`),
     );
-  });
-  const known = findKnownKeys(text, names, port);
-  let refused: { seen: string; remedy: string } | undefined;
+  const deciding = all.find(({ known }) => known.types.length > 0) ?? all[0];
+  if (deciding === undefined)
+    throw new Refusal("known-hosts", `ssh.knownHosts: ${flaws[0] ?? ""}; host keys are always verified`);
+  let refused: ReturnType<HostKeyCheck["refused"]>;
   return {
-    algorithms: known.types.flatMap((type) => algorithmsOf[type] ?? []),
-    types: known.types,
+    file: deciding.file,
+    algorithms: deciding.known.types.flatMap((type) => algorithmsOf[type] ?? []),
+    types: deciding.known.types,
     accepts(key) {
+      const { file, known } = all.find((each) => each.known.accepts(key) === "revoked") ?? deciding;
       const verdict = known.accepts(key);
-      refused = verdict === "match" ? undefined : hostKeyRefusal(verdict, { file, known, key, names, port });
+      refused =
+        verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };
       return verdict === "match";
     },
     refused: () => refused,

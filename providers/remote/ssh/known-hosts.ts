@@ -13,7 +13,7 @@ interface KnownHostsLine {
   readonly key: Buffer;
 }
 
-type HostKeyVerdict = "match" | "unknown" | "mismatch" | "revoked";
+export type HostKeyVerdict = "match" | "unknown" | "mismatch" | "revoked";
 
 /** What known_hosts says about one host. */
 export interface KnownKeys {

@@ -1,17 +1,35 @@
 /** How we log in: with a private key, an agent, or both. */
+import { existsSync } from "node:fs";
 import { access, readFile, stat } from "node:fs/promises";
-import ssh2 from "ssh2";
-import { Refusal } from "../../text/refusal.ts";
+import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
+import { firstOfList } from "../../text/quote.ts";
+import { Refusal, messageOf } from "../../text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
-import type { SshSettings } from "./settings.ts";
+
+/** The keys that a host is to be offered. */
+export interface KeyChoice {
+  readonly privateKeyPath: string | undefined;
+  readonly agent: boolean | undefined;
+  /** Those that ssh would try besides, where its configuration is followed. */
+  readonly ofSsh?: KeysOfSsh | undefined;
+}
+
+interface KeysOfSsh {
+  readonly files: readonly string[];
+  /** The agent's. */
+  readonly socket: string | undefined;
+  /** `IdentitiesOnly`: of the agent's keys only those of the files. */
+  readonly onlyFiles: boolean;
+}
 
 /** The part of ssh2's configuration that logs in. */
 export interface SshIdentity {
-  readonly privateKey?: Buffer;
-  readonly passphrase?: string;
-  /** Path of the agent's socket. */
-  readonly agent?: string;
+  readonly keys: readonly ParsedKey[];
+  /** The agent, or the path of its socket. */
+  readonly agent?: BaseAgent | string;
+  /** Why files of ssh's configuration could not be used. */
+  readonly passedOver?: readonly string[];
   /** Keys that the agent offers. */
   readonly agentKeys?: number;
   /** A certificate that lies beside the private key. ssh2 cannot show it to a host. */
@@ -22,7 +40,8 @@ export interface SshIdentity {
  * Reads and checks the key, so that a wrong one is reported before any host is connected to.
  * @throws Refusal naming the file, or the variable, and the remedy
  */
-export async function loadIdentity(settings: SshSettings): Promise<SshIdentity> {
+export async function loadIdentity(settings: KeyChoice, passphrase: string | undefined): Promise<SshIdentity> {
+  if (settings.ofSsh !== undefined) return loadAsSsh(settings, settings.ofSsh, passphrase);
   const socket = process.env["SSH_AUTH_SOCK"] ?? "";
   if (settings.agent === true && socket === "")
     throw new Refusal(
@@ -31,14 +50,70 @@ export async function loadIdentity(settings: SshSettings): Promise<SshIdentity> 
     );
   const agent = settings.agent === true ? { agent: socket, agentKeys: await keysIn(socket) } : {};
   if (settings.privateKeyPath !== undefined)
-    return { ...agent, ...(await loadKey(settings.privateKeyPath, settings.sshPassphrase)) };
+    return { ...agent, ...(await loadKey(settings.privateKeyPath, passphrase)) };
   if (agent.agentKeys === 0)
     throw new Refusal(
       "private-key",
       "ssh.agent is true, but the agent holds no key that can be used here: ssh-add the private key (certificates and security keys do not count)",
     );
-  if (settings.agent === true) return agent;
-  throw new Refusal("private-key", "no way to log in is configured: set ssh.privateKeyPath, or ssh.agent to true");
+  if (settings.agent === true) return { ...agent, keys: [] };
+  throw new Refusal(
+    "private-key",
+    "no way to log in is configured: set ssh.privateKeyPath, or ssh.agent or ssh.config to true",
+  );
+}
+
+/** A key that cannot be used is passed over, as ssh does: the agent may hold it. */
+async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string | undefined): Promise<SshIdentity> {
+  const own = choice.privateKeyPath === undefined ? [] : [expandHome(choice.privateKeyPath)];
+  const files = [...new Set([...own, ...ofSsh.files.map(expandHome).filter((file) => existsSync(file))])];
+  const loaded: SshIdentity[] = [];
+  const passedOver: string[] = [];
+  for (const file of files)
+    await loadKey(file, passphrase, own.includes(file) ? undefined : "IdentityFile").then(
+      (identity) => loaded.push(identity),
+      (error: unknown) => passedOver.push(messageOf(error)),
+    );
+  const socket = choice.agent === false ? "" : expandHome(ofSsh.socket ?? "");
+  const agentKeys = socket === "" ? 0 : await keysIn(socket).catch(() => 0);
+  if (loaded.length + agentKeys === 0) {
+    const why =
+      passedOver.join("; ") ||
+      `there is no ${firstOfList(ofSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
+    throw new Refusal("private-key", `no key to log in with, and none in an agent: ${why}`);
+  }
+  const identity = { ...loaded[0], keys: loaded.flatMap(({ keys }) => keys), passedOver };
+  if (agentKeys === 0 || (ofSsh.onlyFiles && passedOver.length === 0)) return identity;
+  const wanted = await Promise.all(files.map(publicKeyOf));
+  const only = ofSsh.onlyFiles && !wanted.includes(undefined);
+  return { ...identity, agentKeys, agent: new ChoosingAgent(socket, wanted, only) };
+}
+
+async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
+  const key = ssh2.utils.parseKey(await readFile(file.replace(/(?:\.pub)?$/, ".pub"), "utf8").catch(() => ""));
+  return key instanceof Error ? undefined : key;
+}
+
+/** Offers the wanted keys first, or only them: a host ends the log-in after six wrong ones. */
+class ChoosingAgent extends ssh2.OpenSSHAgent {
+  readonly #wanted: readonly (ParsedKey | undefined)[];
+  readonly #only: boolean;
+
+  constructor(socket: string, wanted: readonly (ParsedKey | undefined)[], only: boolean) {
+    super(socket);
+    this.#wanted = wanted;
+    this.#only = only;
+  }
+
+  override getIdentities(answer: IdentityCallback<ParsedKey>): void {
+    super.getIdentities((error, all = []) => {
+      const first = all.filter(
+        (key) =>
+          "getPublicSSH" in key && this.#wanted.some((wanted) => wanted?.getPublicSSH().equals(key.getPublicSSH())),
+      );
+      answer(error, this.#only ? first : [...new Set([...first, ...all])]);
+    });
+  }
 }
 
 /** @throws Refusal when no agent answers */
@@ -58,51 +133,52 @@ function keysIn(socket: string): Promise<number> {
   });
 }
 
-async function loadKey(configured: string, passphrase: string | undefined): Promise<SshIdentity> {
+/** @param setting where the path is configured, for messages */
+async function loadKey(
+  configured: string,
+  passphrase: string | undefined,
+  setting = "ssh.privateKeyPath",
+): Promise<SshIdentity> {
   const path = expandHome(configured);
-  const privateKey = await readPrivate(path);
+  const privateKey = await readPrivate(path, setting);
   const key = ssh2.utils.parseKey(privateKey, passphrase);
   if (key instanceof Error) {
     const why = pkcs8.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
-    throw new Refusal("private-key", unusable(path, why, passphrase !== undefined), { cause: key });
+    throw new Refusal("private-key", `${setting}: ${unusable(path, why, passphrase !== undefined)}`, { cause: key });
   }
   if (!key.isPrivateKey())
-    throw new Refusal(
-      "private-key",
-      `ssh.privateKeyPath: ${path} holds a public key; name the private one (without .pub)`,
-    );
+    throw new Refusal("private-key", `${setting}: ${path} holds a public key; name the private one (without .pub)`);
   const certificate = `${path}-cert.pub`;
   const isThere = await access(certificate).then(
     () => true,
     () => false,
   );
-  return { privateKey, ...(passphrase !== undefined && { passphrase }), ...(isThere && { certificate }) };
+  return { keys: [key], ...(isThere && { certificate }) };
 }
 
-async function readPrivate(path: string): Promise<Buffer> {
+async function readPrivate(path: string, setting: string): Promise<Buffer> {
   try {
     const { mode } = await stat(path);
     if ((mode & 0o077) !== 0)
       throw new Refusal(
         "private-key",
-        `ssh.privateKeyPath: others may read or write ${path} (mode ${(mode & 0o777).toString(8).padStart(4, "0")}); chmod 600 it`,
+        `${setting}: others may read or write ${path} (mode ${(mode & 0o777).toString(8).padStart(4, "0")}); chmod 600 it`,
       );
     return await readFile(path);
   } catch (cause) {
     if (cause instanceof Refusal) throw cause;
-    throw new Refusal("private-key", `ssh.privateKeyPath: ${path} cannot be read (${errorCode(cause)})`, { cause });
+    throw new Refusal("private-key", `${setting}: ${path} cannot be read (${errorCode(cause)})`, { cause });
   }
 }
 
 const pkcs8 = /-----BEGIN (ENCRYPTED )?PRIVATE KEY-----/;
 
 function unusable(path: string, message: string, tried: boolean): string {
-  const where = `ssh.privateKeyPath: ${path}`;
   if (message === "PKCS#8")
-    return `${where} is in the form PKCS#8, which cannot be used here; \`ssh-keygen -p -f ${path}\` writes the same key in OpenSSH's own form`;
+    return `${path} is in the form PKCS#8, which cannot be used here; \`ssh-keygen -p -f ${path}\` writes the same key in OpenSSH's own form`;
   if (/no passphrase/i.test(message))
-    return `${where} is encrypted and no passphrase is configured; pulumi config set --secret --path openshift-masters:ssh.sshPassphrase, or use the agent`;
+    return `${path} is encrypted and no passphrase is configured; pulumi config set --secret --path openshift-masters:ssh.sshPassphrase, or use the agent`;
   if (tried && /integrity check|bad passphrase|bad decrypt|decrypt|malformed openssh/i.test(message))
-    return `${where} cannot be decrypted: sshPassphrase is wrong`;
-  return `${where} is not a usable private key (${message})`;
+    return `${path} cannot be decrypted: sshPassphrase is wrong`;
+  return `${path} is not a usable private key (${message})`;
 }

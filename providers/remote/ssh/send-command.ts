@@ -89,7 +89,12 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
       const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(sent) : sent;
       void running.ended.then(() => connection.leave());
       const fail: SentCommand["fail"] = (f) => new RemoteError({ ...base, ...f, took: took() });
-      return { running, since, fail, failEnded: (end, output) => fail(endingInWords(end, output, settings)) };
+      return {
+        running,
+        since,
+        fail,
+        failEnded: (end, output) => fail(endingInWords(end, output, settings, connection.user)),
+      };
     } catch (cause) {
       const refused = isChannelRefused(cause) && !isLost(connection);
       const again = cause instanceof Unsent || (refused && connection.narrow());
@@ -131,10 +136,11 @@ function endingInWords(
   end: CommandEnding,
   output: string,
   settings: SshSettings,
+  user: string,
 ): Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause"> {
   if (end.lost)
     return { outcome: "unknown", seen: `the connection was lost (${end.lost.message})`, output, cause: end.lost };
-  const sudo = settings.become && end.code !== 0 ? sudoRefusal(output, settings.user) : undefined;
+  const sudo = settings.become && end.code !== 0 ? sudoRefusal(output, user) : undefined;
   if (sudo) return { outcome: "not-done", exit: end.code, output, ...sudo };
   if (end.code !== null) return { outcome: "failed", seen: `exit ${end.code}`, exit: end.code, output };
   return {

@@ -164,14 +164,15 @@ export class SshHost implements RemoteHost {
   }
 
   #stoppedBySudo(code: number, stderr: string): boolean {
-    const { become, user } = this.#context.settings;
-    return become && code !== 0 && sudoRefusal(stderr, user) !== undefined;
+    return this.#context.settings.become && code !== 0 && sudoRefusal(stderr, "") !== undefined;
   }
 }
 
 /** The output to show of a failed command: stderr, or the end of stdout when that is empty. */
 function outputOf(stdout: Buffer, stderr: string): string {
-  return stderr.trim() === "" ? stdout.toString("utf8", Math.max(0, stdout.length - 65_536)) : stderr;
+  if (stderr.trim() !== "") return stderr;
+  // an answer in parts is base64 of whole files, secrets among them
+  return stdout.toString("utf8", Math.max(0, stdout.length - 65_536)).replace(/^[A-Za-z\d+/=]{100,}$/gm, "(encoded)");
 }
 
 /** Each line that comes from now on answers the oldest open question. */

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import fc from "fast-check";
 import { takeArchive } from "../../../providers/master-backup/apply.ts";
-import { largestFile } from "../../../providers/openshift/host/framed-answers.ts";
+import { largestFile, scriptInParts } from "../../../providers/openshift/host/framed-answers.ts";
 import { masterFacts } from "../../../providers/openshift/master/facts.ts";
 import { masterProbe } from "../../../providers/openshift/master/probe.ts";
 import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts";
@@ -46,6 +46,14 @@ async function forced(script: string): Promise<Sshd> {
   chmodSync(path, 0o755);
   return startOther([`ForceCommand ${path}`]);
 }
+
+it("an answer in parts that breaks off is in no error: it holds whole files", async () => {
+  const script = `${scriptInParts("part secrets seq 1000")}; exit 3`;
+  await assert.rejects(openHost(sshd).ask(script, quick), ({ message }: Error) => {
+    assert.match(message, /exit 3[^]*\(encoded\)/);
+    return !/[A-Za-z\d+/]{60}/.test(message);
+  });
+});
 
 describe("10,000 words", () => {
   const nasty = [

@@ -1,0 +1,72 @@
+/** Reads command lines of OpenSSH's `ssh`, as they stand in Ansible's variables and in a `ProxyCommand`. */
+import { parseArgs } from "node:util";
+import { splitHostLine } from "../../openshift/inventory/ini/words.ts";
+import type { Bastion } from "./settings.ts";
+
+export interface SshArguments {
+  /** By their names in ssh_config, in small letters; the first value counts. Other flags are there as `-F`. */
+  readonly options: ReadonlyMap<string, string>;
+  /** The destination and the command. */
+  readonly operands: readonly string[];
+}
+
+const flagsWithValue = Object.fromEntries(
+  "B b c D E e F I i J L l m O o p Q R S W w".split(" ").map((short) => [short, { type: "string", short } as const]),
+);
+const optionOfFlag: Readonly<Record<string, string>> = { i: "identityfile", J: "proxyjump", l: "user", p: "port" };
+
+/** @param text what follows `ssh` @returns undefined for a quote that is never closed */
+export function readSshArguments(text: string): SshArguments | undefined {
+  let args: string[];
+  try {
+    args = splitHostLine(text.replace(/[\r\n]/g, " ")).map(({ value }) => value);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+  const { tokens, positionals } = parseArgs({ args, options: flagsWithValue, strict: false, tokens: true });
+  const pairs = tokens.flatMap((token): [string, string][] => {
+    if (token.kind !== "option") return [];
+    const { name, value = "" } = token;
+    if (name !== "o") return [[optionOfFlag[name] ?? `-${name}`, value]];
+    const [, option = "", setting = ""] = /^\s*(\w*)[\s=]*(.*)$/.exec(value) ?? [];
+    return [[option.toLowerCase(), setting.trim().replace(/^"([^"]*)"$/, "$1")]];
+  });
+  return { options: new Map(pairs.toReversed()), operands: positionals };
+}
+
+const harmlessOption =
+  /^(?:-[46AaCqTtvXx]|control\w+|serveralive\w+|connecti?\w+|forward\w+|compression|loglevel|batchmode|tcpkeepalive|identitiesonly|\w+authentications?|stricthostkeychecking|checkhostip)$/;
+
+/** The options, besides those `taken`, that bear on where a connection leads or who logs in. */
+export const otherSshOptions = ({ options }: SshArguments, taken: readonly string[]): string[] =>
+  [...options]
+    .filter(([name, value]) => !taken.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
+    .map(([name]) => name);
+
+/** `[ssh://][user@]host[:port]`; undefined for anything else. */
+export function readJumpHost(text: string): Bastion | undefined {
+  const [, user, plain, bracketed, port] =
+    /^(?:ssh:\/\/)?(?:(\w[\w.@-]*)@)?(?:(\w[\w.-]*)|\[([\w:.]+)\])(?::(\d{1,5}))?$/.exec(text) ?? [];
+  const host = plain ?? bracketed;
+  if (host === undefined) return undefined;
+  return { host, ...(user !== undefined && { user }), ...(port !== undefined && { port: Number(port) }) };
+}
+
+/** The bastion of `ssh -W %h:%p bastion`; undefined for a command that does anything more, or something else. */
+export function bastionOfProxyCommand(command: string): Bastion | undefined {
+  const rest = /^\s*(?:exec\s+)?(?:\/usr\/bin\/|\/bin\/)?ssh\s([^$`;&|<>()]*)$/.exec(command)?.[1];
+  const read = rest === undefined ? undefined : readSshArguments(rest);
+  if (read?.operands.length !== 1 || !/^(?:%h|\[%h\]):%p$/.test(read.options.get("-W") ?? "")) return undefined;
+  const bastion = readJumpHost(read.operands.join());
+  if (bastion === undefined || otherSshOptions(read, ["-W", "user", "port", "identityfile"]).length > 0)
+    return undefined;
+  const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => read.options.get(name));
+  if ([user, privateKeyPath].join().includes("%") || !/^\d+$/.test(port ?? "22")) return undefined;
+  return {
+    ...bastion,
+    ...(user !== undefined && { user }),
+    ...(port !== undefined && { port: Number(port) }),
+    ...(privateKeyPath !== undefined && { privateKeyPath }),
+  };
+}

@@ -1,0 +1,151 @@
+/** Hosts are reached as `~/.ssh/config` says, with the real ssh to read it and real sshds to log in to. */
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { after, it } from "node:test";
+import { ClientConfig } from "../../../providers/remote/ssh/client-config.ts";
+import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { SshRoutes } from "../../../providers/remote/ssh/route.ts";
+import type { HostLogIn, SshSettings } from "../../../providers/remote/ssh/settings.ts";
+import { putInHome, useEmptyHome } from "../home.ts";
+import { keygen, startSshd, testUser } from "../sshd.ts";
+
+const sshd = await startSshd();
+const bastion = await startSshd(["MaxSessions 0"], sshd);
+after(() => Promise.all([sshd.stop(), bastion.stop()]));
+useEmptyHome();
+
+const followed: SshSettings = { config: true, become: false };
+const knownLines = [sshd, bastion].map((each) => `[127.0.0.1]:${each.port} ${each.hostKey("ed25519")}\n`);
+
+/** `first` stands in front of what works. */
+const configure = (first = "", key = sshd.clientKey): void =>
+  putInHome({
+    ".ssh/known_hosts": knownLines.join(""),
+    ".ssh/config": `${first}\nHost jump*\n Port ${bastion.port}\nHost *\n HostName 127.0.0.1\n Port ${sshd.port}\n User ${testUser}\n IdentityFile ${key}\n`,
+  });
+
+/** Logs in to each; gives the number of connections that it took. */
+async function logIn(names = ["m0"], over: Partial<SshSettings> = {}): Promise<number> {
+  const connections = new Connections({ ...followed, ...over });
+  try {
+    for (const name of names) {
+      const host = connections.host({ name, address: "127.0.0.2" });
+      const { bytes } = await host.ask("head -c 3000000 /dev/zero", { what: "asking", deadline: 60, limit: 2 ** 22 });
+      assert.equal(bytes.length, 3_000_000);
+    }
+    return connections.stats.connections;
+  } finally {
+    await connections.close();
+  }
+}
+
+async function wayOf(settings: SshSettings, own: HostLogIn = {}): Promise<string> {
+  const route = await new SshRoutes(settings).to({ name: "m0", address: "192.168.55.8", logIn: own });
+  return `${route.user}@${route.address}:${route.port} ${route.through?.address ?? "directly"}`;
+}
+
+it("a host's line counts first, then the common settings, then ssh's configuration, and that only if asked", async () => {
+  putInHome({ ".ssh/config": "Host m0\n HostName 10.99.0.8\n User ops\n Port 2222\n ProxyJump jump\n" });
+  assert.equal(await wayOf({ become: false }), "root@192.168.55.8:22 directly");
+  assert.equal(await wayOf(followed), "ops@10.99.0.8:2222 jump");
+  const common = { ...followed, user: "root", port: 22, bastion: { host: "other", user: "x" } };
+  assert.equal(await wayOf(common), "root@10.99.0.8:22 other");
+  assert.equal(await wayOf(common, { user: "own", bastion: false }), "own@10.99.0.8:22 directly");
+  assert.equal(await wayOf(followed, { sshAddress: "10.98.0.8" }), "root@10.98.0.8:22 directly");
+});
+
+it("without any of them host keys are looked up in ~/.ssh/known_hosts", async () => {
+  const { hostKey } = await new SshRoutes({ become: false }).to({ name: "m0", address: "192.168.55.8" });
+  assert.deepEqual(hostKey, { files: ["~/.ssh/known_hosts"], names: ["m0", "192.168.55.8"], port: 22 });
+});
+
+it("what it says of the address counts where the name shows no way; another file may be named", async () => {
+  putInHome({ "ssh.cfg": "Host m0\n User ops\nHost 192.168.55.*\n User other\n ProxyJump jump\n" });
+  assert.equal(await wayOf({ ...followed, config: "./ssh.cfg" }), "ops@192.168.55.8:22 jump");
+});
+
+it("ssh's defaults are not taken for settings, but the local user is where it is named", async () => {
+  putInHome({ ".ssh/config": `Include ${resolve("more")}`, more: `Host m1\n User ${testUser}\n` });
+  const config = new ClientConfig(true);
+  for (const option of ["user", "hostname", "port", "identityfile"]) assert.ok(!(await config.about("m0")).has(option));
+  assert.deepEqual((await config.about("m1")).get("user"), [testUser]);
+  assert.equal(await wayOf(followed), "root@192.168.55.8:22 directly");
+});
+
+for (const [line, connections] of [
+  ["", 2],
+  ["ProxyJump jump", 3],
+  ["ProxyJump jump1,jump2", 4],
+  ["ProxyJump jump2\nHost jump2\n ProxyJump jump1", 4],
+  ["ProxyCommand ssh -q -W %h:%p jump", 3],
+] as const)
+  it(`two hosts take ${connections} connections with ${JSON.stringify(line)}`, async () => {
+    configure(`Host m?\n ${line}`);
+    assert.equal(await logIn(["m0", "m1"]), connections);
+  });
+
+it("any other ProxyCommand is run, without the stack's secrets, and says why it ended", async () => {
+  process.env["PULUMI_CONFIG_PASSPHRASE"] = "canary";
+  const pipe = 'process.stdin.pipe(require("net").connect(+process.argv[3], process.argv[2])).pipe(process.stdout)';
+  putInHome({ "proxy.cjs": `require("fs").writeFileSync("environment", JSON.stringify(process.env)); ${pipe}` });
+  configure(`ProxyCommand ${process.execPath} proxy.cjs %h %p`);
+  assert.equal(await logIn(), 1);
+  assert.doesNotMatch(readFileSync("environment", "utf8"), /canary/);
+  putInHome({ ".ssh/known_hosts": "" });
+  await assert.rejects(logIn(), /has no key for m0/);
+  configure("ProxyCommand sh -c 'echo token expired >&2; exit 3'");
+  await assert.rejects(logIn(), /its ProxyCommand ended with 3: token expired/);
+});
+
+it("host keys are verified whatever it says, those of bastions too", async () => {
+  configure("StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nHost m0\n ProxyJump jump");
+  assert.equal(await logIn(), 2);
+  putInHome({ ".ssh/known_hosts": knownLines[0] ?? "" });
+  await assert.rejects(logIn(), /bastion: .* has no key for jump.*not taken over .*StrictHostKeyChecking/);
+});
+
+it("a host key is found by its alias in any of the files, and any may revoke it", async () => {
+  configure(`HostKeyAlias first-master\nUserKnownHostsFile ${["a", "b", "c"].map((name) => resolve(name)).join(" ")}`);
+  putInHome({ b: `first-master ${sshd.hostKey("ed25519")}\n` });
+  assert.equal(await logIn(), 1);
+  putInHome({ c: `@revoked * ${sshd.hostKey("ed25519")}\n` });
+  await assert.rejects(logIn(), /marked @revoked in \S+\/c /);
+});
+
+it("keys are tried in turn, and one that is missing is passed over", async () => {
+  keygen("wrong", "ed25519");
+  putInHome({ "key of 127.0.0.1": readFileSync(sshd.clientKey) });
+  configure("IdentityFile ~/absent\nIdentityFile ~/wrong", '"%d/key of %h"');
+  assert.equal(await logIn(), 1);
+});
+
+it("an encrypted key is opened by the passphrase, or found behind many others in the agent", async (context) => {
+  keygen("locked", "ed25519", "secret");
+  writeFileSync(join(sshd.folder, "more_keys"), readFileSync("locked.pub"));
+  configure(`IdentitiesOnly yes\nIdentityAgent ${resolve("agent")}`, "~/locked");
+  await assert.rejects(logIn(), /no key to log in with.*IdentityFile: \S+locked is encrypted/);
+  assert.equal(await logIn(["m0"], { sshPassphrase: "secret" }), 1);
+  const agent = spawn("ssh-agent", ["-D", "-a", resolve("agent")], { stdio: ["ignore", "pipe", "ignore"] });
+  context.after(() => agent.kill());
+  await once(agent.stdout, "data");
+  const others = Array.from({ length: 7 }, (_, n) => `other-${n}`);
+  for (const name of others) keygen(name, "ed25519");
+  putInHome({ open: readFileSync("locked") });
+  execFileSync("ssh-keygen", ["-p", "-P", "secret", "-N", "", "-f", "open"]);
+  execFileSync("ssh-add", ["-q", ...others, "open"], { env: { ...process.env, SSH_AUTH_SOCK: resolve("agent") } });
+  assert.equal(await logIn(), 1);
+  await assert.rejects(logIn(["m0"], { agent: false }), /no key to log in with/);
+});
+
+it("a wrong line, a circle and a name that a shell would read are each refused with a sentence", async () => {
+  configure("\nHostnam x");
+  await assert.rejects(logIn(), /ssh does not take its configuration \(\S+config: line 2: Bad configuration option/);
+  configure("Host jump1\n ProxyJump jump2\nHost *\n ProxyJump jump1");
+  await assert.rejects(logIn(), /goes round in a circle/);
+  configure('Match exec "true %h"');
+  await assert.rejects(logIn(["m0;>made"]), /is no name that ssh can be asked about/);
+  assert.ok(!existsSync("made"));
+});

@@ -1,5 +1,9 @@
 /** The texts of a new project's files. */
-import type { AnsibleLogIn, InventoryGroup } from "./hosts.ts";
+import { homedir } from "node:os";
+import { isAbsolute, relative } from "node:path";
+import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings.ts";
+import { escapeControls } from "../../providers/text/quote.ts";
+import type { InventoryGroup } from "./hosts.ts";
 
 /** Pulumi.yaml. @param backend where the state lies, unless pulumi knows that already */
 export const projectText = (backend?: string): string =>
@@ -17,33 +21,45 @@ export const programText = `module.exports = require("openshift-masters/program"
 export const ignoreText = "node_modules/\nbackups/\nstate/\n*.log\n";
 
 export interface HostLine {
+  readonly kind: InventoryGroup;
   readonly name: string;
   readonly address: string;
-  readonly ssh: string;
   /** Where it differs from the common log-in. */
-  readonly logIn?: AnsibleLogIn;
+  readonly logIn?: HostLogIn;
   /** What was guessed, and why. */
   readonly guess?: string | undefined;
 }
 
 export interface ProjectSetup {
   readonly inventory: string;
-  /** Lines below `openshift-masters:ssh:`, with their comments. */
-  readonly ssh: readonly string[];
-  readonly hosts: Readonly<Record<InventoryGroup, readonly HostLine[]>>;
+  readonly ssh: SshSettings;
+  /** On keys of `ssh`. */
+  readonly comments: Readonly<Record<string, string>>;
+  readonly hosts: readonly HostLine[];
+  /** What was not taken over. */
+  readonly notes: readonly string[];
 }
 
 /** The stack's configuration. */
-export function configText({ inventory, ssh, hosts }: ProjectSetup): string {
+export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {
   const group = (key: string, some: readonly HostLine[], indent = "    "): string =>
     some.length === 0
       ? ""
       : `${indent.slice(2)}${key}:\n${some.map((host) => `${indent}${hostLineText(host)}\n`).join("")}`;
-  const { masters, etcd, loadBalancers, nodes } = hosts;
+  const ofKind = (wanted: InventoryGroup): HostLine[] => hosts.filter(({ kind }) => kind === wanted);
+  const [masters, etcd, loadBalancers, nodes] = [
+    ofKind("masters"),
+    ofKind("etcd"),
+    ofKind("loadBalancers"),
+    ofKind("nodes"),
+  ];
+  const sshLines = Object.entries(ssh)
+    .filter(([, value]) => value !== false)
+    .map(([key, value]) => `    ${key}: ${yamlFlow(value)}${yamlComment(comments[key])}\n`);
   return `# Delete the line of a master to retire it; then \`npx openshift-masters preview\`.
-config:
+${notes.map((note) => `${yamlComment(note).trim()}\n`).join("")}config:
   openshift-masters:ssh:
-${ssh.map((line) => `    ${line}\n`).join("")}${group("openshift-masters:masters", masters)}${
+${sshLines.join("")}${group("openshift-masters:masters", masters)}${
     loadBalancers.length === 0
       ? "  openshift-masters:loadBalancers: {} # the inventory has none in [lb]; one that stands in front of the masters is to be declared\n"
       : group("openshift-masters:loadBalancers", loadBalancers)
@@ -51,16 +67,30 @@ ${ssh.map((line) => `    ${line}\n`).join("")}${group("openshift-masters:masters
 `;
 }
 
-function hostLineText({ name, address, ssh, logIn = {}, guess }: HostLine): string {
-  const overrides = { ...(ssh !== address && { sshAddress: ssh }), ...logIn };
-  const apart = Object.entries(overrides)
-    .map(([key, value]) => `, ${key}: ${typeof value === "string" ? yamlScalar(value) : value}`)
-    .join("");
-  return `${yamlScalar(name)}: { address: ${yamlScalar(address)}${apart} }${guess === undefined ? "" : ` # ${guess.replaceAll(/\s+/g, " ")}`}`;
+const hostLineText = ({ name, address, logIn, guess }: HostLine): string =>
+  `${yamlScalar(name)}: ${yamlFlow({ address, ...logIn })}${yamlComment(guess)}`;
+
+const yamlComment = (text: string | undefined): string =>
+  text === undefined ? "" : ` # ${escapeControls(text.replaceAll(/\s+/g, " "))}`;
+
+function yamlFlow(value: unknown): string {
+  if (typeof value === "string") return yamlScalar(value);
+  if (typeof value !== "object" || value === null) return String(value);
+  const pairs = Object.entries(value).map(([key, inner]) => `${key}: ${yamlFlow(inner)}`);
+  return `{ ${pairs.join(", ")} }`;
+}
+
+/** A path that also works for colleagues: relative to the project, or to the home. */
+export function portablePath(path: string): string {
+  const from = (folder: string, as: string): string | undefined => {
+    const way = relative(folder, path);
+    return way === "" || way.startsWith("..") || isAbsolute(way) ? undefined : `${as}/${way}`;
+  };
+  return from(process.cwd(), ".") ?? from(homedir(), "~") ?? path;
 }
 
 /** Quoted where YAML could take it for anything but a text. */
-export const yamlScalar = (text: string): string =>
+const yamlScalar = (text: string): string =>
   !/^(?:y|n|yes|no|on|off|true|false|null|~)$/i.test(text) && /^[A-Za-z~/.][\w./~-]*$|^(?:\d+\.){3}\d+$/.test(text)
     ? text
     : JSON.stringify(text);

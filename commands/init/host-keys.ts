@@ -1,72 +1,98 @@
-/** The hosts' keys: those that are known already, and those that a person confirms by their fingerprints. */
-import { keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
-import { findKnownKeys, lookupName } from "../../providers/remote/ssh/known-hosts.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
-import { runCommand } from "../../tools/needs.ts";
+/** The keys of hosts and bastions: those that are known already, and those that a person confirms by fingerprint. */
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { groupBy } from "../../providers/collections.ts";
+import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
+import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { type HostKeyCheck, hostKeyCheck, keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
+import { type HostKeyVerdict, keyType, lookupName } from "../../providers/remote/ssh/known-hosts.ts";
+import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
+import { escapeControls } from "../../providers/text/quote.ts";
+import { Refusal, messageOf } from "../../providers/text/refusal.ts";
 import { askToConfirm } from "../command-line.ts";
+import { hostsAtOnce } from "./hosts.ts";
 
-export interface ScanTarget {
-  readonly name: string;
-  readonly address: string;
-  readonly port: number;
-}
-
-interface ScannedKey extends ScanTarget {
-  readonly type: string;
-  readonly key: string;
+interface ScannedKey {
+  readonly route: SshRoute;
+  readonly key: Buffer;
+  readonly verdict: HostKeyVerdict;
 }
 
 /**
- * The text of a known_hosts for all targets; undefined if the `known` text has them all. `yes` skips the question.
+ * The text of a known_hosts for all hosts and bastions that answer; undefined if all are known. A bastion is confirmed
+ * before anything goes through it. `yes` skips the question.
+ * @param earlier the file with the keys that an earlier run confirmed
  * @throws Refusal when a host shows another key than the known one, or none is confirmed
  */
 export async function confirmedKeys(
-  targets: readonly ScanTarget[],
-  known: string,
+  routes: readonly SshRoute[],
+  earlier: string,
   yes: boolean,
 ): Promise<string | undefined> {
-  const keysOf = ({ name, address, port }: ScanTarget) => findKnownKeys(known, [name, address], port);
-  if (targets.every((target) => keysOf(target).types.length > 0)) return undefined;
-  const shown = (await Promise.all(targets.map(scanHostKey))).flat();
-  const verdict = (scanned: ScannedKey) => keysOf(scanned).accepts(Buffer.from(scanned.key, "base64"));
-  const wrong = shown.filter((scanned) => ["mismatch", "revoked"].includes(verdict(scanned)));
+  const hops = [...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values()];
+  const checks = await runConcurrently(hops, hostsAtOnce, (hop) => knownKeysOf(hop));
+  if (checks.every(({ types }) => types.length > 0)) return undefined;
+  const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
+  const confirmed = join(folder, "known_hosts");
+  const connections = new Connections({ become: false });
+  const scan = async (hop: SshRoute) =>
+    scanHostKey(connections, trusting(hop, confirmed), await knownKeysOf(hop, earlier));
+  try {
+    writeFileSync(confirmed, "");
+    for (const layer of groupBy(hops, (hop) => hopsOf(hop).length).values()) {
+      const scanned = (await runConcurrently(layer, hostsAtOnce, scan)).flat();
+      await confirm(scanned, yes);
+      for (const { route, key } of scanned)
+        appendFileSync(confirmed, `${entryNames(route)} ${keyType(key) ?? ""} ${key.toString("base64")}\n`);
+    }
+    return readFileSync(confirmed, "utf8") || undefined;
+  } finally {
+    await connections.close();
+    rmSync(folder, { recursive: true });
+  }
+}
+
+const entryNames = ({ hostKey: { names, port } }: SshRoute): string =>
+  names.map((name) => lookupName(name, port)).join(",");
+const hopInWords = ({ hostKey, address }: SshRoute): string => escapeControls(`${hostKey.names[0] ?? ""} (${address})`);
+
+/** A file that is not there yet counts as empty. */
+const knownKeysOf = ({ hostKey }: SshRoute, ...more: string[]): Promise<HostKeyCheck> =>
+  hostKeyCheck({ ...hostKey, files: [...hostKey.files, ...more, "/dev/null"] });
+
+/** The route with the keys of its bastions looked up in this file. */
+const trusting = <Route extends SshRoute>(route: Route, file: string): Route => ({
+  ...route,
+  hostKey: { ...route.hostKey, files: [file] },
+  ...(route.through && { through: trusting(route.through, file) }),
+});
+
+async function scanHostKey(connections: Connections, route: SshRoute, check: HostKeyCheck): Promise<ScannedKey[]> {
+  try {
+    const key = await connections.shownKey(route, check);
+    if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("what it sent is no key");
+    return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
+  } catch (error) {
+    console.log(`${hopInWords(route)} showed no host key: ${escapeControls(messageOf(error))}`);
+    return [];
+  }
+}
+
+async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<void> {
+  const wrong = scanned.filter(({ verdict }) => verdict === "mismatch" || verdict === "revoked");
   if (wrong.length > 0)
     throw new Refusal(
       "known-hosts",
-      `${[...new Set(wrong.map(({ name }) => name))].join(", ")}: the host key is another than the known one: find out why before anything else is done`,
+      `${wrong.map(({ route }) => hopInWords(route)).join(", ")}: the host key is another than the known one: find out why before anything else is done`,
     );
-  const news = shown.filter((scanned) => verdict(scanned) === "unknown");
-  if (news.length > 0) {
-    console.log(
-      "These hosts are not in known_hosts yet. Compare with `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on each:",
-    );
-    for (const scanned of news)
-      console.log(
-        `  ${scanned.name} (${scanned.address})  ${scanned.type}  ${keyFingerprint(Buffer.from(scanned.key, "base64"))}`,
-      );
-    if (!yes && !(process.stdin.isTTY && (await askToConfirm("Are these the hosts' own?"))))
-      throw new Refusal("known-hosts", "nothing was written: the host keys were not confirmed");
-  }
-  return shown
-    .map(
-      ({ name, address, port, type, key }) => `${lookupName(name, port)},${lookupName(address, port)} ${type} ${key}\n`,
-    )
-    .join("");
-}
-
-async function scanHostKey(target: ScanTarget): Promise<ScannedKey[]> {
-  const words = ["-T", "5", "-t", "ed25519,ecdsa,rsa", "-p", String(target.port), "--", target.address];
-  const text = await runCommand("ssh-keyscan", words, {
-    as: `asking ${target.name} for its host key`,
-    timeoutSeconds: 20,
-  });
-  const keys = text.split("\n").flatMap((line): ScannedKey[] => {
-    const [, type = "", key = ""] = /^[^#\s]\S* (\S+) ([A-Za-z\d+/=]+)$/.exec(line) ?? [];
-    return key === "" ? [] : [{ ...target, type, key }];
-  });
-  // one is enough, and the first is the one to be preferred
-  const best = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ssh-rsa"].flatMap((type) =>
-    keys.filter((scanned) => scanned.type === type),
+  const news = scanned.filter(({ verdict }) => verdict === "unknown");
+  if (news.length === 0) return;
+  console.log(
+    "These hosts are not in known_hosts yet. Compare with `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on each:",
   );
-  return best.slice(0, 1);
+  for (const { route, key } of news)
+    console.log(`  ${hopInWords(route)}  ${keyType(key) ?? ""}  ${keyFingerprint(key)}`);
+  if (!yes && !(process.stdin.isTTY && (await askToConfirm("Are these the hosts' own?"))))
+    throw new Refusal("known-hosts", "nothing was written: the host keys were not confirmed");
 }

@@ -4,8 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
-import { configText, yamlScalar } from "../../commands/init/files.ts";
-import { type AskedHost, clusterAddress, hostsOfInventory, logInDifferences } from "../../commands/init/hosts.ts";
+import { type AskedHost, clusterAddress } from "../../commands/init/addresses.ts";
+import { configText } from "../../commands/init/files.ts";
+import { hostsOfInventory, scaleUpNotes } from "../../commands/init/hosts.ts";
 import { migratedState } from "../../commands/migrate.ts";
 import { shim } from "../../providers/dynamic.ts";
 import type { ClusterNode } from "../../providers/openshift/cluster/facts.ts";
@@ -39,52 +40,129 @@ describe("hosts of an inventory", () => {
       ],
     ));
 
-  it("how Ansible logs in to each, where that is not as to the first", () => {
-    const text = `[masters]
-m0 ansible_port=2222
-m1
-[lb]
-lb ansible_user=haproxy ansible_become=yes ansible_ssh_private_key_file=/k
-[masters:vars]
-ansible_user=ops
-ansible_become=true
-`;
-    const [m0, m1, lb] = hostsOfInventory(readInventories([{ path: "hosts", text }])).map(({ logIn }) => logIn);
-    assert.deepEqual(m0, { user: "ops", port: 2222, become: true });
-    assert.ok(m1 && lb);
-    assert.deepEqual(logInDifferences(m1, m0), { port: 22 });
-    assert.deepEqual(logInDifferences(lb, m0), { user: "haproxy", port: 22, privateKeyPath: "/k" });
+  it("tells of those that a scale-up left behind", () => {
+    const all = readInventories([{ path: "hosts", text: "[masters]\nm0\n[new_masters]\nm0\nm3\n[new_nodes]\n" }]);
+    assert.match(scaleUpNotes(all).join("\n"), /^m3: in \[new_masters\], and left out: .* to \[masters\].*$/);
+  });
+});
+
+describe("how Ansible logs in", () => {
+  const hostWith = (variables: string, defaults?: ReadonlyMap<string, string>) =>
+    hostsOfInventory(
+      readInventories([{ path: "hosts", text: `[masters]\nm0\n[masters:vars]\n${variables}\n` }]),
+      defaults,
+    )[0] ?? assert.fail();
+
+  it("by either name of a variable, and by ansible.cfg where none is set", () => {
+    const defaults = new Map([
+      ["ansible_user", "cfg"],
+      ["ansible_port", "2200"],
+    ]);
+    for (const key of ["ansible_private_key_file", "ansible_ssh_private_key_file"])
+      assert.deepEqual(hostWith(`${key}=/k\nansible_user=ops\nansible_become=True # sudo`, defaults).logIn, {
+        user: "ops",
+        port: 2200,
+        become: true,
+        privateKeyPath: "/k",
+      });
+    assert.equal(hostWith("ansible_ssh_user=older\nansible_user=newer").logIn.user, "older");
   });
 
-  it("the cluster's address: the Node's, the inventory's, or that nearest to the masters", () => {
-    const node = (address: string): ClusterNode => ({ name: "n", unschedulable: false, ready: true, address });
-    const host = (more: Partial<AskedHost> = {}): AskedHost => ({
-      ...{ kind: "nodes", name: "n", reached: "n", own: undefined, logIn: {}, ssh: "10.99.0.8" },
-      addresses: ["10.99.0.8", "172.17.0.1", "192.168.55.8"],
-      ...more,
+  const jump = { host: "bastion.example.com", user: "jump" };
+  for (const [words, bastion] of [
+    ["'-o ProxyJump=jump@bastion.example.com'", jump],
+    ["-C -o StrictHostKeyChecking=no -J jump@bastion.example.com:2222", { ...jump, port: 2222 }],
+    ["-oproxyjump=[fd00::1]", { host: "fd00::1" }],
+    [`'-o ProxyCommand="ssh -W %h:%p -q jump@bastion.example.com"'`, jump],
+    [String.raw`"-o \"ProxyCommand ssh -qW [%h]:%p -l jump bastion.example.com\""`, jump],
+    [
+      "-o ProxyCommand='ssh jump@bastion.example.com -i /j -p 23 -W %h:%p'",
+      { ...jump, port: 23, privateKeyPath: "/j" },
+    ],
+    ["-o ProxyCommand='ssh jump@bastion.example.com nc %h %p'", jump],
+    ["-o ProxyJump=none", false],
+  ] as const)
+    it(`through the bastion of ${words}`, () => {
+      for (const variable of ["ansible_ssh_common_args", "ansible_ssh_extra_args"]) {
+        const { logIn, notTaken } = hostWith(`${variable}=${words}`);
+        assert.deepEqual([logIn.bastion, notTaken], [bastion, []]);
+      }
     });
-    assert.equal(clusterAddress(host(), [node("192.168.55.9"), node("192.168.55.8")], undefined), "192.168.55.8");
-    assert.equal(clusterAddress(host({ own: "192.168.56.1" }), [], "192.168.55.9"), "192.168.56.1");
-    assert.equal(clusterAddress(host(), [], "192.168.55.9"), "192.168.55.8");
-    assert.equal(clusterAddress(host({ ssh: "192.168.55.5" }), [], "192.168.55.9"), "192.168.55.5");
-    assert.equal(clusterAddress(host({ addresses: [] }), [], "192.168.55.9"), "10.99.0.8");
+
+  for (const [line, told, isWayUnknown] of [
+    ["ansible_ssh_common_args=-J a,canary", /not one plain bastion: set ssh\.bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='sshpass -p canary ssh -W %h:%p b'", /not one plain bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh -F canary -W %h:%p b'", /not one plain bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh -W canary:22 b'", /not one plain bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh canary", /never closed/, true],
+    ["ansible_ssh_common_args=-J {{ canary }}", /is a template/, true],
+    ["ansible_ssh_extra_args=-o CertificateFile=canary", /^certificatefile of the arguments/, false],
+    ["ansible_user={{ canary }}", /^ansible_user, which is a template: set ssh\.user$/, false],
+    ["ansible_port=canary", /^ansible_port, which has a value/, false],
+    ["ansible_become=yes\nansible_become_method=canary", /only `sudo -n`/, false],
+    ["ansible_ssh_pass=canary", /a key has to log in/, false],
+  ] as const)
+    it(`says what it cannot take over: ${line.replace("\n", " ")}`, () => {
+      const host = hostWith(line);
+      assert.match(host.notTaken.join("\n"), told);
+      assert.equal(host.isWayUnknown, isWayUnknown);
+      assert.doesNotMatch(JSON.stringify(host), /canary/);
+    });
+});
+
+describe("a host's address for the cluster", () => {
+  const node = (address: string, ...more: string[]): ClusterNode => ({
+    name: "n",
+    unschedulable: false,
+    ready: true,
+    address,
+    addresses: [address, ...more, "n"],
+  });
+  const chosen = (more: Partial<AskedHost>, nodes: ClusterNode[], near?: string, served: string[] = []) =>
+    clusterAddress(
+      { own: undefined, ssh: "10.99.0.8", addresses: ["10.99.0.8", "172.17.0.1", "192.168.55.8"], ...more },
+      { nodes, endpoints: { addresses: served, ports: {} } },
+      near,
+    );
+  const right = { address: "192.168.55.8" };
+
+  it("is its Node's, the inventory's, or that nearest to the masters", () => {
+    assert.deepEqual(chosen({}, [node("192.168.55.9"), node("192.168.55.8")]), right);
+    assert.deepEqual(chosen({ own: "192.168.56.1" }, []), { address: "192.168.56.1" });
+    assert.deepEqual(chosen({}, [], "192.168.55.9"), right);
+    assert.deepEqual(chosen({ ssh: "lb", addresses: ["192.168.55.8", "192.168.55.13"] }, [], "192.168.55.12"), right);
+    assert.deepEqual(chosen({ ssh: "192.168.55.5" }, [], "192.168.55.9"), { address: "192.168.55.5" });
+    assert.deepEqual(chosen({ addresses: [] }, [], "192.168.55.9"), { address: "10.99.0.8" });
+  });
+
+  it("is not the first of a Node's two where anything says otherwise, and a guess where nothing does", () => {
+    const nodes = [node("10.99.0.8", "192.168.55.8")];
+    assert.deepEqual(chosen({ own: "10.99.0.8" }, nodes, undefined, ["192.168.55.9", "192.168.55.8"]), right);
+    assert.deepEqual(chosen({ own: "192.168.55.8" }, nodes), right);
+    assert.deepEqual(chosen({}, nodes, "192.168.55.9"), right);
+    assert.deepEqual(chosen({}, nodes), { address: "10.99.0.8", guess: "a guess: it also has 192.168.55.8" });
+  });
+
+  it("is neither an outdated openshift_ip, nor that of a Node with the same bridge", () => {
+    assert.deepEqual(chosen({ own: "192.168.56.1" }, [node("192.168.55.8")]), right);
+    const nodes = [node("192.168.55.9", "172.17.0.1"), node("192.168.55.8", "172.17.0.1")];
+    assert.deepEqual(chosen({}, nodes, "192.168.55.9", ["192.168.55.9"]), right);
   });
 });
 
 it("the configuration is read as it was meant, odd names and all", () => {
-  const single = (name: string, address: string, ssh = address) => ({ name, address, ssh });
   const text = configText({
     inventory: "/srv/my hosts",
-    ssh: ["user: ops", "become: true", `privateKeyPath: ${yamlScalar("/root/.ssh/id ed25519")} # a guess`],
-    hosts: {
-      masters: [
-        single("m0.example.com", "192.168.55.8", "10.99.0.8"),
-        { ...single("1", "fd00::1"), guess: "could\nnot # be asked" },
-      ],
-      etcd: [single("etcd-1", "192.168.55.41")],
-      loadBalancers: [{ ...single("lb", "192.168.55.5"), logIn: { user: "no", port: 2222, become: false } }],
-      nodes: [single("no", "192.168.55.31")],
-    },
+    ssh: { user: "ops", become: true, privateKeyPath: "/root/.ssh/id ed25519" },
+    comments: { privateKeyPath: "a guess" },
+    notes: ["two\nlines"],
+    hosts: [
+      { kind: "masters", name: "m0.example.com", address: "192.168.55.8", logIn: { sshAddress: "10.99.0.8" } },
+      { kind: "masters", name: "1", address: "fd00::1", guess: "could\nnot # be asked" },
+      { kind: "etcd", name: "etcd-1", address: "192.168.55.41" },
+      { kind: "loadBalancers", name: "lb", address: "192.168.55.5", logIn: { user: "no", port: 2222, become: false } },
+      { kind: "nodes", name: "no", address: "192.168.55.31" },
+    ],
   });
   const { config } = parse(text) as { config: Record<string, unknown> };
   const settings = checkSettings(

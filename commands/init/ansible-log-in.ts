@@ -1,0 +1,100 @@
+/** How Ansible logs in to a host, from its variables, and what of that cannot be taken over. */
+import { connectionVariables, passwordVariables } from "../../providers/openshift/inventory/variables/values.ts";
+import {
+  type SshArguments,
+  bastionOfProxyCommand,
+  otherSshOptions,
+  readJumpHost,
+  readSshArguments,
+} from "../../providers/remote/ssh/arguments.ts";
+import type { Bastion } from "../../providers/remote/ssh/settings.ts";
+
+export interface AnsibleLogIn {
+  readonly user?: string;
+  readonly port?: number;
+  readonly become?: boolean;
+  readonly privateKeyPath?: string;
+  /** False: without one, whatever ssh's configuration says. */
+  readonly bastion?: Bastion | false;
+}
+
+export interface AnsibleAccess {
+  /** Where Ansible reaches it: a name, an address, or an alias of ssh's configuration. */
+  readonly reached: string;
+  /** `openshift_ip`: its address for the cluster. */
+  readonly own: string | undefined;
+  readonly logIn: AnsibleLogIn;
+  /** The file of `ssh -F`. */
+  readonly sshConfig: string | undefined;
+  /** It lies behind a proxy that was not understood. */
+  readonly isWayUnknown: boolean;
+  /** Each with what to do; without values, which may be secrets. */
+  readonly notTaken: readonly string[];
+}
+
+/** @param valueOf of a variable: empty where it is not set, undefined where it is encrypted */
+export function ansibleAccess(name: string, valueOf: (variable: string) => string | undefined): AnsibleAccess {
+  const notTaken: string[] = [];
+  const read = (what: keyof typeof connectionVariables, remedy: string, form = /^/): string | undefined => {
+    const variable = connectionVariables[what].find((candidate) => valueOf(candidate) !== "");
+    if (variable === undefined) return undefined;
+    const value = valueOf(variable);
+    const flaw = valueFlaw(value, form);
+    if (flaw === undefined) return value;
+    notTaken.push(`${variable}, which ${flaw}: ${remedy}`);
+    return undefined;
+  };
+  const kinds = ["sshArgs", "commonArgs", "extraArgs"] as const;
+  const ssh = readSshArguments(kinds.map((kind) => read(kind, intoSshConfig) ?? "").join(" "));
+  const bastion = ssh && bastionOfArguments(ssh);
+  const namesProxy = kinds.some((kind) =>
+    /proxy(?:jump|command)|(?:^|\s)-J/i.test(valueOf(connectionVariables[kind][0]) ?? ""),
+  );
+  const isWayUnknown = namesProxy && bastion === undefined;
+  const user = read("user", "set ssh.user") ?? ssh?.options.get("user");
+  const port = read("port", "set ssh.port", /^\d{1,5}$/) ?? ssh?.options.get("port");
+  const key = read("key", "set ssh.privateKeyPath") ?? ssh?.options.get("identityfile");
+  const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "set ssh.become") ?? "") && user !== "root";
+  if (become) read("becomeMethod", "only `sudo -n` is used", /^(?:ansible\.builtin\.)?sudo$/);
+  read("connection", "every host is reached by SSH", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
+  const others = ssh === undefined ? [] : otherSshOptions(ssh, takenOptions);
+  if (ssh === undefined) notTaken.push("the arguments for ssh, which have a quote that is never closed: mend them");
+  if (others.length > 0) notTaken.push(`${others.join(", ")} of the arguments for ssh: ${intoSshConfig}`);
+  if (isWayUnknown)
+    notTaken.push(
+      `its ProxyJump or ProxyCommand, which is not one plain bastion: set ssh.bastion, or ${intoSshConfig}`,
+    );
+  for (const variable of passwordVariables.filter((candidate) => valueOf(candidate) !== ""))
+    notTaken.push(`${variable}: a key has to log in, and sudo has to work without a password`);
+  return {
+    reached: read("host", "correct its address, or set its sshAddress") ?? name,
+    own: read("clusterAddress", "look whether its address is right"),
+    logIn: {
+      ...(user !== undefined && { user }),
+      ...(port !== undefined && { port: Number(port) }),
+      become,
+      ...(key !== undefined && { privateKeyPath: key }),
+      ...(bastion !== undefined && { bastion }),
+    },
+    sshConfig: ssh?.options.get("-F"),
+    isWayUnknown,
+    notTaken,
+  };
+}
+
+const intoSshConfig = "write it into ~/.ssh/config, and set ssh.config to true";
+const takenOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
+
+function valueFlaw(value: string | undefined, form: RegExp): string | undefined {
+  if (value === undefined) return "is encrypted";
+  if (/\{[{%]/.test(value)) return "is a template";
+  return form.test(value) ? undefined : "has a value that cannot be used here";
+}
+
+function bastionOfArguments({ options }: SshArguments): Bastion | false | undefined {
+  const [jump, command = ""] = [options.get("proxyjump"), options.get("proxycommand")];
+  if ((jump ?? command) === "none") return false;
+  if (jump !== undefined) return readJumpHost(jump);
+  // `ssh bastion nc %h %p` is the older spelling of the same way
+  return bastionOfProxyCommand(command.replace(/ (["']?)(?:nc|ncat|netcat) %h %p\1$/, " -W %h:%p"));
+}

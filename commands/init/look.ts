@@ -1,0 +1,111 @@
+/** Finds the way to each host, and asks the hosts and the cluster for their addresses. */
+import { lookup } from "node:dns/promises";
+import { isDeepStrictEqual } from "node:util";
+import { type ClusterFacts, clusterFacts } from "../../providers/openshift/cluster/facts.ts";
+import { clusterProbe } from "../../providers/openshift/cluster/probe.ts";
+import { isIpLiteral } from "../../providers/openshift/host/addresses.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { askHost } from "../../providers/remote/host/host.ts";
+import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
+import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { type SshRoute, SshRoutes } from "../../providers/remote/ssh/route.ts";
+import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
+import { escapeControls } from "../../providers/text/quote.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import { clusterAddress } from "./addresses.ts";
+import type { HostLine } from "./files.ts";
+import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";
+
+export interface RoutedHost extends InventoryHost {
+  /** Undefined where the way is unknown: from here its address may be another machine's. */
+  readonly route: SshRoute | undefined;
+  /** The address that SSH uses; behind a bastion it may be a name that only the bastion knows. */
+  readonly ssh: string;
+}
+
+/** @throws Refusal for a name that does not resolve */
+export async function findRoutes(hosts: readonly InventoryHost[], settings: SshSettings): Promise<RoutedHost[]> {
+  const routes = new SshRoutes(settings);
+  const routed = await runConcurrently(hosts, hostsAtOnce, async (host) => ({
+    host,
+    route: await routes.to(targetAsAnsible(host)),
+  }));
+  return Promise.all(
+    routed.map(async ({ host, route }) => {
+      if ((route.through ?? route.proxyCommand) !== undefined) return { ...host, route, ssh: route.address };
+      if (host.isWayUnknown) return { ...host, route: undefined, ssh: route.address };
+      const ssh = await resolveHost(route.address, host.name);
+      // ssh's configuration knows it by Ansible's word
+      if (settings.config !== undefined) return { ...host, route, ssh };
+      const resolved = { ...host, reached: ssh, ssh };
+      return { ...resolved, route: await routes.to(targetAsAnsible(resolved)) };
+    }),
+  );
+}
+
+async function resolveHost(address: string, name: string): Promise<string> {
+  if (isIpLiteral(address)) return address;
+  try {
+    return (await lookup(address)).address;
+  } catch {
+    const text = `${address} does not resolve on this machine: give ${name} an ansible_host in the inventory, a HostName in ~/.ssh/config, or an entry in /etc/hosts`;
+    throw new Refusal("usage", escapeControls(text));
+  }
+}
+
+interface AnsweringHost extends RoutedHost {
+  readonly addresses: readonly string[];
+  readonly unreachable?: string;
+}
+
+/** What the hosts and the cluster say; one that cannot be asked keeps the address of the inventory, and a comment. */
+export async function lookAtAddresses(routed: readonly RoutedHost[], settings: SshSettings): Promise<HostLine[]> {
+  const connections = new Connections(settings);
+  const routes = new SshRoutes(settings);
+  try {
+    const hosts = await runConcurrently(routed, hostsAtOnce, (host) => askForAddresses(host, connections));
+    const masters = hosts.filter(({ kind }) => kind === "masters");
+    const cluster = await askForCluster(masters, connections);
+    const near = masters[0] && clusterAddress(masters[0], cluster, undefined).address;
+    return await runConcurrently(hosts, hostsAtOnce, async (host) => {
+      const { kind, name, logIn, reached, unreachable } = host;
+      const { address, guess } = clusterAddress(host, cluster, near);
+      const isSameWay = await leadsSameWay(host, address, routes);
+      return {
+        ...{ kind, name, address, logIn: { ...(!isSameWay && { sshAddress: reached }), ...logIn } },
+        guess: unreachable === undefined ? guess : `could not be asked: ${unreachable}`,
+      };
+    });
+  } finally {
+    await connections.close();
+  }
+}
+
+/** Its line needs no `sshAddress`: its name and the cluster's address lead the way that Ansible's word does. */
+async function leadsSameWay(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
+  const plain = await routes.to({ name: host.name, address, logIn: host.logIn });
+  const ofAnsible = await routes.to(targetAsAnsible(host));
+  if (isDeepStrictEqual(plain, ofAnsible)) return true;
+  const isResolvedName = ofAnsible.address === host.name && plain.address === host.ssh;
+  return isResolvedName && isDeepStrictEqual(plain, { ...ofAnsible, address: plain.address, hostKey: plain.hostKey });
+}
+
+async function askForAddresses(host: RoutedHost, connections: Connections): Promise<AnsweringHost> {
+  if (host.route === undefined) return { ...host, addresses: [], unreachable: "the way to it was not taken over" };
+  const options = { what: "asking for its addresses", deadline: 30, limit: 2 ** 22 };
+  const read = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
+  const answer = await askHost(connections.host(targetAsAnsible(host)), "hostname -I", options, read);
+  return { ...host, addresses: [], ...answer };
+}
+
+async function askForCluster(
+  masters: readonly AnsweringHost[],
+  connections: Connections,
+): Promise<ClusterFacts | undefined> {
+  const options = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
+  for (const master of masters.filter(({ addresses }) => addresses.length > 0)) {
+    const cluster = await askHost(connections.host(targetAsAnsible(master)), clusterProbe([]), options, clusterFacts);
+    if (isReachable(cluster) && cluster.nodes.length > 0) return cluster;
+  }
+  return undefined;
+}

@@ -1,0 +1,85 @@
+/** Works out a stack's configuration from an inventory and its hosts, and tells what it could not take over. */
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { defaultLogIn } from "../../providers/ansible-inventory/look-default.ts";
+import { askForInventory } from "../../providers/ansible-inventory/look.ts";
+import { groupBy } from "../../providers/collections.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/openshift/inventory/variables/notes.ts";
+import { thisMachine } from "../../providers/remote/machine/local-host.ts";
+import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
+import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+import { Refusal, messageOf } from "../../providers/text/refusal.ts";
+import { withProgress } from "../../tools/say.ts";
+import { type ProjectSetup, portablePath } from "./files.ts";
+import { confirmedKeys } from "./host-keys.ts";
+import { type InventoryHost, hostsOfInventory, scaleUpNotes } from "./hosts.ts";
+import { findRoutes, lookAtAddresses } from "./look.ts";
+import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
+
+/** Writes nothing but the confirmed host keys. @throws Refusal */
+export async function findProjectSetup(options: LogInChoice & { readonly yes: boolean }): Promise<ProjectSetup> {
+  const notes: string[] = [];
+  const tell = (more: readonly string[]): void => {
+    for (const note of more) console.log(escapeControls(note));
+    notes.push(...more);
+  };
+  const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, tell), options);
+  tell(notesOnHosts(listed, ({ notTaken }) => notTaken.map((what) => `not taken over from Ansible: ${what}`)));
+  const routed = await findRoutes(listed, settings);
+  tell(notesOnHosts(routed, ({ route }) => (route === undefined ? [] : ignoredOnRoute(route))));
+  const keys = await confirmedKeys(
+    routed.flatMap(({ route }) => route ?? []),
+    ownKnownHosts,
+    options.yes,
+  );
+  if (keys !== undefined) addKnownHosts(keys);
+  const ssh = { ...settings, ...(keys !== undefined && { knownHosts: ownKnownHosts }) };
+  const hosts = await withProgress("asking the hosts for their addresses", () => lookAtAddresses(routed, ssh));
+  for (const note of notesOnHosts(hosts, ({ guess }) => (guess === undefined ? [] : [guess]))) console.log(note);
+  return { inventory: portablePath(options.inventory), ssh, comments, hosts, notes };
+}
+
+/** @throws Refusal for an inventory that cannot be read, or has no master */
+async function listHosts(path: string, tell: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
+  const facts = await askForInventory(thisMachine, path);
+  if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
+  const all = facts.texts.read();
+  tell([...repeatedVariableNotes(all), ...unreadVariableNotes(all.beside), ...scaleUpNotes(all)]);
+  let defaults: ReadonlyMap<string, string> | undefined;
+  try {
+    defaults = defaultLogIn();
+  } catch (error) {
+    tell([`no log-in is taken over from ansible.cfg: ${messageOf(error)}`]);
+  }
+  const hosts = hostsOfInventory(all, defaults);
+  if (hosts.some(({ kind }) => kind === "masters")) return hosts;
+  throw new Refusal("usage", `${path} has no host in [masters]: name the cluster's inventory with --inventory`);
+}
+
+/** Each note once, behind the hosts that it is about. */
+function notesOnHosts<Host extends { readonly name: string }>(
+  hosts: readonly Host[],
+  notesOf: (host: Host) => readonly string[],
+): string[] {
+  const all = hosts.flatMap((host) => notesOf(host).map((note) => ({ note, name: host.name })));
+  return [...groupBy(all, ({ note }) => note)].map(([note, about]) => {
+    const names = about.map(({ name }) => name);
+    return `${firstOfList(names, 3)}: ${note}`;
+  });
+}
+
+function ignoredOnRoute(route: SshRoute): string[] {
+  const options = [...new Set(hopsOf(route).flatMap(({ ignored }) => ignored))];
+  return options.length === 0 ? [] : [`not taken over from ssh's configuration: ${options.join(", ")}`];
+}
+
+const ownKnownHosts = "./known_hosts";
+
+/** The lines of an earlier run stay. */
+function addKnownHosts(text: string): void {
+  const before = existsSync(ownKnownHosts) ? readFileSync(ownKnownHosts, "utf8").split("\n") : [""];
+  const lines = text.split("\n").filter((line) => line !== "" && !before.includes(line));
+  if (lines.length === 0) return;
+  appendFileSync(ownKnownHosts, `${before.at(-1) === "" ? "" : "\n"}${lines.join("\n")}\n`, { mode: 0o644 });
+  console.log("known_hosts: written");
+}

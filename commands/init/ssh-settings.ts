@@ -1,0 +1,143 @@
+/** Turns Ansible's log-ins into the stack's `ssh` settings, and what each host has of its own. */
+import { existsSync } from "node:fs";
+import { userInfo } from "node:os";
+import { dirname, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { filterKeys } from "../../providers/collections.ts";
+import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
+import { expandHome } from "../../providers/remote/machine/home.ts";
+import { loadIdentity } from "../../providers/remote/ssh/private-key.ts";
+import { SshRoutes, hopsOf } from "../../providers/remote/ssh/route.ts";
+import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import type { AnsibleLogIn } from "./ansible-log-in.ts";
+import { portablePath } from "./files.ts";
+import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";
+
+export interface LogInChoice {
+  readonly inventory: string;
+  /** Of the command line; they apply to all hosts. */
+  readonly user: string | undefined;
+  readonly key: string | undefined;
+}
+
+export interface ChosenSsh {
+  readonly settings: SshSettings;
+  /** For the keys of `settings` that need one. */
+  readonly comments: Readonly<Record<string, string>>;
+  /** With only what they have of their own as log-in. */
+  readonly hosts: readonly InventoryHost[];
+}
+
+/** The common log-in is that of the first master. */
+export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInChoice): Promise<ChosenSsh> {
+  const file = listed.find(({ sshConfig }) => sshConfig !== undefined)?.sshConfig;
+  const given = listed.map((host) => ({
+    ...host,
+    logIn: withChoice(host.logIn, choice),
+    notTaken: [
+      ...host.notTaken,
+      ...((host.sshConfig ?? file) === file ? [] : [`its own file for \`ssh -F\`: Include it in ${file ?? ""}`]),
+    ],
+  }));
+  const config = file === undefined || locate(file, choice);
+  const configured = await withSshConfig(given, config);
+  const hosts = configured ?? given.map(withoutSshConfig);
+  const first = hosts[0]?.logIn ?? {};
+  // a common value would override what ssh's configuration says of a host that has none
+  const common: AnsibleLogIn = filterKeys(
+    { ...first },
+    (key) => !configured || hosts.every(({ logIn }) => key in logIn),
+  );
+  const { bastion = false, become = false, ...rest } = common;
+  const settings = { ...rest, become, ...(bastion !== false && { bastion }) };
+  const own = hosts.map((host) => ({ ...host, logIn: logInDifferences(host.logIn, configured ? settings : common) }));
+  if (!configured) return { ...withGuessedKey({ user: "root", ...settings }), hosts: own };
+  const comments = { config: "what is not set here is taken from ssh's configuration, keys and agent" };
+  return { settings: { config, ...settings }, comments, hosts: own };
+}
+
+/** Where a host's log-in differs from the common one. */
+const logInDifferences = (its: AnsibleLogIn, common: AnsibleLogIn): AnsibleLogIn =>
+  filterKeys({ ...its }, (key, value) => !isDeepStrictEqual(value, common[key as keyof AnsibleLogIn]));
+
+function withChoice(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
+  const { user, key = logIn.privateKeyPath } = choice;
+  const { bastion = false } = logIn;
+  return {
+    ...logIn,
+    ...(user !== undefined && { user }),
+    ...(user === "root" && { become: false }),
+    ...(key !== undefined && { privateKeyPath: locate(key, choice) }),
+    ...(bastion !== false &&
+      bastion.privateKeyPath !== undefined && {
+        bastion: { ...bastion, privateKeyPath: locate(bastion.privateKeyPath, choice) },
+      }),
+  };
+}
+
+/** A relative path starts where Ansible is run: here, or near the inventory. */
+function locate(path: string, { inventory }: LogInChoice): string {
+  const folders = [".", inventory, dirname(inventory), dirname(dirname(inventory))];
+  const candidates = folders.map((folder) => resolve(folder, expandHome(path)));
+  return portablePath(candidates.find((candidate) => existsSync(candidate)) ?? resolve(expandHome(path)));
+}
+
+/** The hosts with their bastions' users; undefined where ssh's configuration is not needed, or cannot be read. */
+async function withSshConfig(
+  hosts: readonly InventoryHost[],
+  config: true | string,
+): Promise<InventoryHost[] | undefined> {
+  const routes = new SshRoutes({ config, become: false });
+  try {
+    const routed = await runConcurrently(hosts, hostsAtOnce, async (host) => ({
+      host,
+      route: await routes.to(targetAsAnsible(host)),
+    }));
+    const isConfigured = routed.some(({ route }) => hopsOf(route).some((hop) => hop.isConfigured));
+    if (!isConfigured && !(await needsKeysOfSsh(hosts))) return undefined;
+    return routed.map(({ host, route }) => withBastionUser(host, route.through?.user));
+  } catch (error) {
+    const first: unknown = error instanceof AggregateError ? error.errors[0] : error;
+    if (!(first instanceof Refusal)) throw error;
+    // without the file that says how they are reached, their addresses may lead to other machines
+    if (config !== true || existsSync(expandHome("~/.ssh/config"))) throw first;
+    return undefined;
+  }
+}
+
+/** ssh offers a bastion its usual keys, not that of the host behind it; and the agent may hold an encrypted key. */
+async function needsKeysOfSsh(hosts: readonly InventoryHost[]): Promise<boolean> {
+  if (hosts.some(({ logIn: { bastion = false } }) => bastion !== false && bastion.privateKeyPath === undefined))
+    return true;
+  if ((process.env["SSH_AUTH_SOCK"] ?? "") === "") return false;
+  const files = [...new Set(hosts.flatMap(({ logIn }) => logIn.privateKeyPath ?? usualKey() ?? []))];
+  const loaded = await Promise.allSettled(
+    files.map((privateKeyPath) => loadIdentity({ privateKeyPath, agent: false }, undefined)),
+  );
+  return loaded.some(({ status }) => status === "rejected");
+}
+
+function withBastionUser(host: InventoryHost, user?: string): InventoryHost {
+  const { bastion = false } = host.logIn;
+  if (bastion === false) return host;
+  return {
+    ...host,
+    logIn: { ...host.logIn, bastion: { ...bastion, user: bastion.user ?? user ?? userInfo().username } },
+  };
+}
+
+const withoutSshConfig = (host: InventoryHost): InventoryHost =>
+  withBastionUser({ ...host, logIn: { port: 22, bastion: false, ...host.logIn } });
+
+const usualKey = (): string | undefined =>
+  ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].find((path) => existsSync(expandHome(path)));
+
+function withGuessedKey({ port, ...rest }: SshSettings): Omit<ChosenSsh, "hosts"> {
+  const settings = { ...rest, ...(port !== 22 && { port }) };
+  if (settings.privateKeyPath !== undefined) return { settings, comments: {} };
+  const privateKeyPath = usualKey();
+  return privateKeyPath === undefined
+    ? { settings: { ...settings, agent: true }, comments: { agent: "no private key was found in ~/.ssh" } }
+    : { settings: { ...settings, privateKeyPath }, comments: { privateKeyPath: "a guess" } };
+}

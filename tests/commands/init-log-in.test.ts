@@ -1,0 +1,118 @@
+/** `init` logs in to real sshds as Ansible would, and the configuration that it writes logs in too. */
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { after, it, mock } from "node:test";
+import { configText } from "../../commands/init/files.ts";
+import { findProjectSetup } from "../../commands/init/setup.ts";
+import { readStackConfig, settingsFromConfig } from "../../commands/stack-settings.ts";
+import { ownLogInOf } from "../../providers/change/log-ins.ts";
+import { Connections } from "../../providers/remote/ssh/connections.ts";
+import type { Settings } from "../../providers/settings.ts";
+import { putInHome, useEmptyHome } from "../remote/home.ts";
+import { keygen, startSshd, testUser } from "../remote/sshd.ts";
+
+const sshd = await startSshd(["ListenAddress 127.0.0.1", "ListenAddress 127.0.0.2"]);
+const bastion = await startSshd(["MaxSessions 0"], sshd);
+after(() => Promise.all([sshd.stop(), bastion.stop()]));
+useEmptyHome();
+mock.method(console, "log", () => undefined);
+
+const setUp = (yes = true) => findProjectSetup({ inventory: resolve("hosts"), user: undefined, key: undefined, yes });
+
+/** What is written, once every master was logged in to with it. */
+async function workingSettings(connectionsNeeded: number): Promise<Settings> {
+  const text = configText(await setUp());
+  assert.doesNotMatch(text, /could not be asked/);
+  putInHome({ "stack.yaml": text });
+  const settings = settingsFromConfig(readStackConfig("stack.yaml"), {});
+  const connections = new Connections(settings.ssh);
+  try {
+    for (const [name, { address }] of Object.entries(settings.masters))
+      await connections
+        .host({ name, address, logIn: ownLogInOf(settings, name) })
+        .ask(":", { what: "asking", deadline: 60 });
+  } finally {
+    await connections.close();
+  }
+  assert.equal(connections.stats.connections, connectionsNeeded);
+  return settings;
+}
+
+const twoMasters = {
+  hosts: "[masters]\nm1 openshift_ip=127.0.0.1\nm2 openshift_ip=127.0.0.2\n",
+  "host_vars/m1.yml": "ansible_host: 127.0.0.1\n",
+  "host_vars/m2.yml": "ansible_host: 127.0.0.2\n",
+  "group_vars/all.yml": `ansible_user: ${testUser}\nansible_port: ${sshd.port}\nansible_private_key_file: ~/key\n`,
+  key: readFileSync(sshd.clientKey),
+};
+const plainLines = { m1: { address: "127.0.0.1" }, m2: { address: "127.0.0.2" } };
+const common = { user: testUser, port: sshd.port, become: false, privateKeyPath: "./key", knownHosts: "./known_hosts" };
+const jumping = `ansible_ssh_common_args: -J 127.0.0.1:${bastion.port}\n`;
+
+it("by the variables beside the inventory; an ssh configuration for other hosts is not used", async () => {
+  putInHome({ ...twoMasters, ".ssh/config": "Host git\n User git\nHost *\n ServerAliveInterval 9\n" });
+  const { ssh, masters } = await workingSettings(2);
+  assert.deepEqual([ssh, masters], [common, plainLines]);
+});
+
+it("through the bastion of a ProxyCommand, for the host that has one", async () => {
+  const command = `ssh -W %h:%p -i key -p ${bastion.port} ${testUser}@127.0.0.1`;
+  const m1 = `ansible_host: 127.0.0.1\nansible_ssh_extra_args: '-o ProxyCommand="${command}"'\n`;
+  putInHome({ ...twoMasters, "host_vars/m1.yml": m1 });
+  const { ssh, masters } = await workingSettings(3);
+  const through = { host: "127.0.0.1", user: testUser, port: bastion.port, privateKeyPath: "./key" };
+  assert.deepEqual(ssh, { ...common, bastion: through });
+  assert.deepEqual(masters["m2"], { address: "127.0.0.2", bastion: false });
+});
+
+it("a bastion gets ssh's usual key, as it does from Ansible", async () => {
+  keygen("only-hosts", "ed25519");
+  writeFileSync(join(sshd.folder, "more_keys"), readFileSync("only-hosts.pub"));
+  putInHome({ ...twoMasters, key: readFileSync("only-hosts"), ".ssh/id_ed25519": twoMasters.key });
+  putInHome({ "group_vars/masters": jumping });
+  assert.equal((await workingSettings(3)).ssh.config, true);
+});
+
+const aliases = `Host m1\n HostName 127.0.0.1\nHost second\n HostName 127.0.0.2\nHost m1 second\n ProxyJump jump\n Port ${sshd.port}
+Host jump\n HostName 127.0.0.1\n Port ${bastion.port}\nHost *\n User ${testUser}\n IdentityFile ${sshd.clientKey}\n`;
+
+it("by ~/.ssh/config, which is followed and not copied; one host's variable does not become common", async () => {
+  putInHome({ hosts: twoMasters.hosts, ".ssh/config": `StrictHostKeyChecking no\n${aliases}` });
+  putInHome({ "host_vars/m1": `ansible_user: ${testUser}`, "host_vars/m2": "ansible_host: second" });
+  const { ssh, masters } = await workingSettings(3);
+  assert.deepEqual(ssh, { config: true, become: false, knownHosts: "./known_hosts" });
+  assert.deepEqual(masters, {
+    m1: { ...plainLines.m1, user: testUser },
+    m2: { ...plainLines.m2, sshAddress: "second" },
+  });
+  assert.match(readFileSync("stack.yaml", "utf8"), /^# m1, m2: not taken over .*: StrictHostKeyChecking$/m);
+});
+
+it("by the file that ansible.cfg gives to ssh", async () => {
+  putInHome({ hosts: twoMasters.hosts, "host_vars/m2": "ansible_host: second", "ssh.cfg": aliases });
+  putInHome({ "ansible.cfg": "[ssh_connection]\nssh_args = -F ssh.cfg -o ControlPersist=60s\n" });
+  assert.equal((await workingSettings(3)).ssh.config, "./ssh.cfg");
+});
+
+it("a host whose way is unknown is not connected to", async () => {
+  putInHome({ ...twoMasters, "group_vars/masters": "ansible_ssh_common_args: -o ProxyCommand='tunnel %h'" });
+  const { notes, hosts } = await setUp();
+  assert.match(notes.join("\n"), /^m1, m2: not taken over from Ansible: its ProxyJump or ProxyCommand/);
+  assert.match(hosts[0]?.guess ?? "", /the way to it was not taken over/);
+  assert.ok(!existsSync("known_hosts"));
+});
+
+it("host keys are confirmed once, and a changed one behind the bastion stops everything", async () => {
+  putInHome({ ...twoMasters, "group_vars/masters": jumping });
+  await assert.rejects(setUp(false), /the host keys were not confirmed/);
+  putInHome({ ".ssh/known_hosts": `[m2]:${sshd.port} ${bastion.hostKey("ed25519")}\n` });
+  await assert.rejects(setUp(), /m2 \(127\.0\.0\.2\): the host key is another than the known one/);
+  assert.ok(!existsSync("known_hosts"));
+  putInHome({ ".ssh/known_hosts": "" });
+  await setUp();
+  await setUp(false);
+  assert.equal(readFileSync("known_hosts", "utf8").trim().split("\n").length, 3);
+  putInHome({ ".ssh/known_hosts": readFileSync("known_hosts") });
+  assert.equal((await setUp(false)).ssh.knownHosts, undefined);
+});

@@ -15,8 +15,8 @@ import {
 import { Failed, MissingRequirement, compiledModules, isVersionAtLeast } from "./needs.ts";
 import { showProgress, withProgress } from "./say.ts";
 
-/** The oldest, and the first too new, that is accepted on PATH. */
-const OLDEST = "3.200.0";
+/** The oldest, and the first too new, that is accepted on PATH. Older ones have faults in `refresh --run-program`. */
+const OLDEST = "3.231.0";
 const TOO_NEW = "4.0.0";
 
 export interface Engine {

@@ -48,11 +48,18 @@ suite("pulumi on PATH", () => {
     assert.equal(engine.bin, [cli, host].join(delimiter));
   });
 
-  for (const version of ["v3.199.9", "v2.25.0", "v4.0.0", "v4.0.0-alpha.1", "", "garbage"])
+  for (const version of ["v3.230.9", "v2.25.0", "v4.0.0", "v4.0.0-alpha.1", "", "garbage"])
     test(`is passed over when it prints ${JSON.stringify(version)} as its version`, async () => {
       const path = programs("bin", whole(version));
       assert.equal((await findEngine({ path, ...elsewhere })).origin, "download");
     });
+
+  test("stands behind the engine that is used in its place, when it is too old", async () => {
+    const path = programs("bin", whole("v3.200.0"));
+    const kept = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
+    const { bin, env } = await findEngine({ path, download: never, build: never });
+    assert.deepEqual([bin, env["PATH"]?.split(delimiter)[0]], [kept, kept]);
+  });
 
   test("is passed over when the language host is missing", async () => {
     const path = programs("bin", { pulumi: "v3.231.0" });

@@ -14,7 +14,7 @@ import { fileURLToPath } from "node:url";
 import { isCheckout } from "../providers/text/own-command.ts";
 import { requireAnswer } from "./download.ts";
 import { goBuild } from "./go-build.ts";
-import { Failed, MissingRequirement, cacheFolder, hasGo, runCommand, runTogether } from "./needs.ts";
+import { Failed, cacheFolder, hasGo, runCommand, runTogether } from "./needs.ts";
 
 // Where an engine comes from when PATH has none. All of these return a folder that holds `pulumi` and its Node language
 // host, or throw `Failed` or `MissingRequirement`.
@@ -49,8 +49,8 @@ export async function downloadEngine(): Promise<string> {
   const program = `
     import { PulumiCommand } from "@pulumi/pulumi/automation/index.js";
     PulumiCommand.install({ root: process.argv[1] }).catch((error) => { console.error(error.message); process.exit(1); });`;
-  // with Go there is another way, and a blocked network is not worth a wait; without it a slow line is all there is
-  const timeoutSeconds = hasGo() ? 60 : 600;
+  // a checkout with Go can build the engine, so it does not wait long; all others depend on the download
+  const timeoutSeconds = isCheckout && hasGo() ? 60 : 600;
   try {
     await requireAnswer("https://get.pulumi.com/install.sh");
     await runCommand(process.execPath, ["--input-type=module", "--eval", program, unfinished], {
@@ -66,17 +66,17 @@ export async function downloadEngine(): Promise<string> {
   }
 }
 
+/** How to come by an engine without the download. */
+export const engineByHand = (): string =>
+  `Install the Pulumi CLI ${ENGINE_VERSION}, so that \`pulumi version\` answers; or unpack its archive, pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz, and move ` +
+  `the programs in it to ${join(officialFolder(), "bin")}. Then run this again.`;
+
 /**
  * Two module graphs: 3.68.0 is the last release with the Node language host in the SDK's own module, which the engine
  * of today does not share; it speaks an older protocol of which only policy packs are missed. What both need of others
  * has the same version in both, so that it is compiled once.
  */
 export async function buildEngine(): Promise<string> {
-  if (!isCheckout)
-    throw new MissingRequirement(
-      `Install the Pulumi CLI ${ENGINE_VERSION}, so that \`pulumi version\` answers; or unpack its archive, pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz, and move ` +
-        `the programs in it to ${join(officialFolder(), "bin")}. Then run this again.`,
-    );
   const modules = fileURLToPath(new URL("modules", import.meta.url));
   const bin = join(cacheFolder(), builtEngineFolder);
   await runTogether(

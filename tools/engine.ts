@@ -3,12 +3,14 @@ import { chmodSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { isCheckout } from "../providers/text/own-command.ts";
 import {
   DYNAMIC_PROVIDER,
   ENGINE_VERSION,
   buildEngine,
   cachedEngine,
   downloadEngine,
+  engineByHand,
   isExecutable,
   sdkFolder,
 } from "./engine-sources.ts";
@@ -36,6 +38,8 @@ export interface EngineSources {
   /** These return the folder that holds the programs. */
   download: () => Promise<string>;
   build: () => Promise<string>;
+  /** Only a checkout has the Go modules that a build needs. */
+  canBuild: boolean;
 }
 
 type FoundEngine = Omit<Engine, "env">;
@@ -82,6 +86,7 @@ export async function findEngine(sources: Partial<EngineSources> = {}): Promise<
     here: () => findEngineHere(path),
     download: downloadEngine,
     build: buildEngine,
+    canBuild: isCheckout,
     ...sources,
   };
   const engine = all.here() ?? (await downloadedEngine(all)) ?? (await builtEngine(all));
@@ -108,7 +113,7 @@ function keptEngine(): FoundEngine | undefined {
   return before && { ...before, version: ENGINE_VERSION };
 }
 
-async function downloadedEngine({ download }: EngineSources): Promise<FoundEngine | undefined> {
+async function downloadedEngine({ download, canBuild }: EngineSources): Promise<FoundEngine | undefined> {
   try {
     return {
       bin: await withProgress(`downloading pulumi ${ENGINE_VERSION}`, download),
@@ -117,7 +122,12 @@ async function downloadedEngine({ download }: EngineSources): Promise<FoundEngin
     };
   } catch (error) {
     if (!(error instanceof Failed)) throw error;
-    showProgress(`pulumi cannot be downloaded here (${error.message.split("\n").at(-1) ?? ""}): building it instead`);
+    const why = error.message.split("\n").at(-1) ?? "";
+    if (!canBuild)
+      throw new MissingRequirement(
+        `No Pulumi engine: none of a version that will do is on PATH, and the download failed (${why}). ${engineByHand()}`,
+      );
+    showProgress(`pulumi cannot be downloaded here (${why}): building it instead`);
     return undefined;
   }
 }

@@ -92,6 +92,17 @@ suite("without one on PATH", () => {
     });
   });
 
+  test("the installed package promises no build, and tells how to install it by hand", async (context) => {
+    const written = context.mock.method(process.stderr, "write", () => true);
+    await assert.rejects(findEngine({ path: "/nowhere", download: noNetwork, build: never, canBuild: false }), {
+      name: "Missing",
+      message: /the download failed \(no network\)\. Install the Pulumi CLI .*-official\/bin\. Then run this again\.$/,
+    });
+    const progress = written.mock.calls.map((call) => String(call.arguments[0])).join("");
+    assert.match(progress, /downloading pulumi/);
+    assert.doesNotMatch(progress, /build/);
+  });
+
   test("a defect in the download is not mistaken for a missing network", async () => {
     await assert.rejects(findEngine({ path: "/nowhere", download: never, build: never }), /must not be asked/);
   });

@@ -3,6 +3,7 @@
  * says why in its last line on stderr, and removes what it wrote. A backup gets its final name only in `sealScript`,
  * when the copies here and on the host are verified.
  */
+import { flushShell } from "../text/flush.ts";
 import { sh } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
 import type { BackupPlace } from "./names.ts";
@@ -67,7 +68,8 @@ pack() {
 
 /** Brings $part to disk, and prints its size and hash. It stays there for the copy. */
 export const hashShell = String.raw`${sumShell}
-chmod 600 -- "$part" && { sync -- "$part" 2>/dev/null || sync; } || die "$part cannot be brought to disk"
+${flushShell}
+chmod 600 -- "$part" && flush "$part" || die "$part cannot be brought to disk"
 bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die "$part cannot be read back"
 printf 'bytes %s\nsha256 %s\n' "$bytes" "$hash"
 landed=yes`;
@@ -97,9 +99,10 @@ export const verifyScript = (place: BackupPlace): string =>
 export const sealScript = (options: SealOptions): string =>
   [
     resumeShell(options.place),
+    flushShell,
     sh`mv -fT -- "$part" ${options.place.path} || die "$part cannot be renamed"
 landed=yes; rm -rf -- "$work"
-sync -- "$folder" 2>/dev/null || sync
+flush "$folder" "$folder/.."
 echo sealed
 cd -- "$folder" && ls -1 | grep -xE ${options.pattern} | sed 's/^\\(.*\\)\\(-[0-9]\\{8\\}-[0-9]\\{6\\}-[0-9a-f]\\{6\\}\\)\\(.*\\)$/\\2 \\1\\2\\3/' | sort -r | tail -n +${options.keep + 1} | cut -d ' ' -f 2 |
   while IFS= read -r old; do rm -f -- "$old" && echo "removed $old"; done`,

@@ -5,7 +5,8 @@
  */
 import { tarAttributesShell } from "../archive/shell.ts";
 import { digestShell } from "../openshift/master/authority-shell.ts";
-import { sh } from "../text/quote.ts";
+import { flushShell } from "../text/flush.ts";
+import { quote, sh } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
 
 /** Packs those of the names that exist. Hard links become files: openshift-ansible links ca.crt elsewhere. */
@@ -48,13 +49,13 @@ export function takeEtcdAuthority(options: DeliveredArchive & { folder: string }
 [ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
     makeRequest,
     proveEtcdAuthority,
-    sh`sync_all
+    sh`flush_unpacked
 keep generated_certs
 [ ! -d "$new/generated_certs" ] || mv -T -- "$new/generated_certs" "$folder/generated_certs" || die "generated_certs cannot be put into $folder"
-sync_folder
+flush "$folder"
 keep ca
 mv -T -- "$new/ca" "$folder/ca" || die "ca cannot be put into $folder"
-sync_folder
+flush "$folder"
 printf 'digest %s\n' "$(tree "$folder")"`,
   ].join("\n");
 }
@@ -69,10 +70,10 @@ export function takeSerial(options: DeliveredArchive & { folder: string }): stri
 [ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
     makeRequest,
     proveOpenShiftSerial,
-    sh`sync_all
+    sh`flush_unpacked
 keep ca.serial.txt
 mv -T -- "$new" "$folder/ca.serial.txt" || die "ca.serial.txt cannot be put into $folder"
-sync_folder
+flush "$folder"
 printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
   ].join("\n");
 }
@@ -85,9 +86,9 @@ export function takeFolder(options: Omit<DeliveredArchive, "digest"> & { folder:
 die() { printf '%s; copy it to %s on this host by hand, and run this again\n' "$*" "$place" >&2; exit 1; }`,
     unpackArchive(options),
     String.raw`[ -d "$new" ] || die "it is not in what arrived"
-sync_all
+flush_unpacked
 [ -e "$place" ] || mv -T -- "$new" "$place" || die "it cannot be put into $folder"
-sync_folder`,
+flush "$folder"`,
   ].join("\n");
 }
 
@@ -110,8 +111,8 @@ clean() { rm -rf -- "$folder"/.openshift-masters-authority.*; }
 [ -d "$folder" ] || die "$folder is not there"
 ${atScriptEnd("clean")}
 clean && mkdir -- "$scratch" "$scratch/unpacked" || die "$folder cannot be written"
-sync_all() { find "$scratch/unpacked" -type f -exec sync -- {} + 2>/dev/null || sync; }
-sync_folder() { sync -- "$folder" 2>/dev/null || sync; }
+${flushShell}
+flush_unpacked() { find "$scratch/unpacked" -exec sh -c ${quote(`${flushShell}; flush "$@"`)} flush {} + || sync; }
 keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
     k=$folder/$1.before-$run; n=0
     while [ -e "$k" ] || [ -L "$k" ]; do n=$((n + 1)); k=$folder/$1.before-$run.$n; done

@@ -1,4 +1,5 @@
 /** The script that replaces a file on its host. Its standard input is the new content. */
+import { flushShell } from "../../text/flush.ts";
 import { sh } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
 
@@ -62,12 +63,12 @@ cat > ${temporary} || exit ${replaceStops.arrival.exit}`,
       ? ""
       : sh`/bin/sh -c ${options.validation} </dev/null >&2 || exit ${replaceStops.validation.exit}`,
     keepTheOld(path, keepAs),
-    // Old coreutils (RHEL 7) sync everything instead, and say so.
-    sh`sync -- ${temporary} ${keepAs} 2>/dev/null || sync
+    flushShell,
+    sh`flush ${temporary} ${keepAs} ${parentFolder(keepAs)}
 [ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceStops.arrival.exit}
 as_read || exit ${replaceStops.changed.exit}
 mv -fT -- ${temporary} ${path} || exit 1
-sync -- ${path.replace(/[^/]*$/, "")} 2>/dev/null || sync || :`,
+flush ${parentFolder(path)} || :`,
     options.remove.length === 0 ? "" : removeScript(path, options),
   ].join("\n");
 }
@@ -86,11 +87,12 @@ fi
 touch -- ${temporary} || exit ${exit}`;
 }
 
+const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
+
 /** A second run with the same name must not replace the original by its successor. */
 function keepTheOld(path: string, keepAs: string): string {
-  const folder = keepAs.replace(/\/[^/]*$/, "") || "/";
   const { exit } = replaceStops.keeping;
-  return sh`mkdir -p -- ${folder} || exit ${exit}
+  return sh`mkdir -p -- ${parentFolder(keepAs)} || exit ${exit}
 cmp -s -- ${path} ${keepAs} || cp -pT --backup=numbered -- ${path} ${keepAs} || exit ${exit}
 chmod 600 -- ${keepAs} && cmp -s -- ${path} ${keepAs} || exit ${exit}`;
 }

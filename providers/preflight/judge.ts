@@ -21,7 +21,7 @@ import { checkAdoption, checkNodeNames } from "./list-of-masters/adopt-declared-
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
-import { checkEdits, checkNodes } from "./other-files.ts";
+import { checkEdits, checkNodes, checkUnmarkedNotes } from "./other-files.ts";
 import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "./reaching-the-hosts/clocks.ts";
 import { checkLeavingHosts, checkStayingHosts, refuseCommonSilence } from "./reaching-the-hosts/unreachable.ts";
@@ -83,6 +83,7 @@ export function judgeChange(
     checkBackupRoom,
     checkEtcdEndpoints,
     checkEdits,
+    checkUnmarkedNotes,
     checkLeftovers,
     checkControllersLease,
     checkGoneHosts,

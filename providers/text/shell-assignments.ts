@@ -2,6 +2,7 @@
  * Finds, in a file that a shell sources (etcd.conf, flanneld, master.env), the assignment of a key that takes effect —
  * the last one — and takes items out of its comma-separated value. Every byte outside that value stays as it is.
  * What cannot be read without running a shell (expansions, conditionals, values over several lines) is refused.
+ * A note that lacks its `#` is passed over, as the shell does after a warning.
  */
 import { Refusal } from "./refusal.ts";
 
@@ -51,13 +52,26 @@ const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"/g;
 const OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
 const CLOSERS = new Set(["fi", "done", "esac", "}"]);
 const LEADS_COMMAND = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
+/** bash's keywords, and its built-in commands that can change variables or what it does with later lines. */
+const SHELL_WORDS = new Set([
+  ...OPENERS,
+  ...CLOSERS,
+  ...LEADS_COMMAND,
+  ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
+  ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
+]);
+/** Behind such a line, an unknown word may be a function or an alias, or its failure may end the shell. */
+const CHANGES_COMMANDS =
+  /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
 /**
  * The last assignment of `key`, or undefined when no line assigns it.
  * @throws Refusal naming line and key when the last line that could set it is not a plain `KEY=value`.
  */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
-  const last = scanLines(text).findLast((line) => concerns(line, key));
+  const lines = scanLines(text);
+  const notes = new Set(proseLines(lines).filter(isPassedOver));
+  const last = lines.findLast((line) => !notes.has(line) && concerns(line, key));
   if (last === undefined) return undefined;
   const reason = obstacle(last, key);
   if (reason !== undefined) {
@@ -68,6 +82,43 @@ export function effectiveAssignment(text: string, key: string): Assignment | und
   }
   return assignmentOn(last, key);
 }
+
+/** A line of prose without its `#`. */
+export interface UnmarkedNote {
+  /** From 1. */
+  readonly line: number;
+  /** False if it has an open quote, a bracket or the like, so that the shell may not go on behind it. */
+  readonly isHarmless: boolean;
+}
+
+export const unmarkedNotes = (text: string): UnmarkedNote[] =>
+  proseLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isPassedOver(line) }));
+
+function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
+  const end = lines.findIndex(({ code }) => CHANGES_COMMANDS.test(code));
+  return lines
+    .slice(0, end < 0 ? undefined : end)
+    .filter(
+      ({ carried, depth, tokens }) => !carried && depth === 0 && (beginsProse(tokens, 0) || isStrayKeyword(tokens[0])),
+    );
+}
+
+/** Outside a conditional or loop, these words are a syntax error: `do not edit`. */
+const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
+
+/** The word is no assignment, not even a mistyped one (`KEY = value`), and the shell has no meaning for it. */
+function beginsProse(tokens: readonly Token[], at: number): boolean {
+  const word = tokens[at];
+  if (word?.kind !== "word" || SHELL_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
+  return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
+}
+
+/** The shell looks for programs of these names and goes on; no program can change its variables. */
+const isPassedOver = ({ open, code, tokens }: ScannedLine): boolean =>
+  open === "" &&
+  beginsProse(tokens, 0) &&
+  !/[$`]/.test(code) &&
+  tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsProse(tokens, at + 1)));
 
 /** What `dropItems` leaves: the whole text, the items taken out, and the items (not blank) that stay. */
 export interface DroppedItems {

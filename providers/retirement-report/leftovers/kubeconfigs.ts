@@ -19,17 +19,19 @@ const most = 30;
 
 /**
  * `kubeconfigs FILE…` prints each path (without $root) and the file, with all values blanked but those that say where
- * it leads. Lines that are not `key: value` are emptied, so that the line numbers stay.
+ * it leads. Comments and lines that are not `key: value` are emptied, so that the line numbers stay.
  */
 export const kubeconfigsShell = String.raw`kubeconfigs() { [ $# != 0 ] || return 0; root=$root awk '
 function shown(line,  out, before, key, name, value) {
-  while (match(line, /["\047]?[A-Za-z-]+["\047]?: */)) {
+  sub(/^\357\273\277/, "", line); gsub(/\t/, " ", line)
+  while (line !~ /^[][{}, ]*#/ && match(line, /["\047]?[A-Za-z-]+["\047]?: */)) {
     before = substr(line, 1, RSTART - 1); key = substr(line, RSTART, RLENGTH); line = substr(line, RSTART + RLENGTH)
     if (before !~ /^[][{}, -]*$/) return ""
     name = key; gsub(/[^A-Za-z-]/, "", name); value = ""
-    if (match(line, /^("[^"]*"|\047[^\047]*\047|[^][{},"\047 \r]+)/)) { value = substr(line, 1, RLENGTH); line = substr(line, RLENGTH + 1) }
+    if (line !~ /^#/ && match(line, /^("[^"]*"|\047[^\047]*\047|[^][{},"\047 \r]+)/)) { value = substr(line, 1, RLENGTH); line = substr(line, RLENGTH + 1) }
     if (value != "" && (name !~ /^(name|cluster|server|current-context)$/ || length(value) > 300)) value = "\"\""
     out = out before key value }
+  sub(/#.*/, "", line)
   return line ~ /^[][{}, \r]*$/ ? out line : "" }
 FNR == 1 { if (++files > ${most}) exit; print "file " substr(FILENAME, length(ENVIRON["root"]) + 1) }
 FNR <= 2000 { print shown($0) }' "$@"; }`;

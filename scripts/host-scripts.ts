@@ -102,6 +102,7 @@ export const hostScripts = (): Record<string, string> => ({
     service: "haproxy",
     api: "openshift.example.com:443",
     address: "192.0.2.5",
+    standbyFor: "192.0.2.7",
     socket: "/run/haproxy.sock",
     wanted: [{ be: "gone", server }],
     seconds: 30,

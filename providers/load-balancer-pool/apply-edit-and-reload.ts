@@ -90,6 +90,7 @@ export async function loadAndProve(
     service: settings.service,
     api: apiThroughBalancer(settings, facts),
     address: settings.address,
+    standbyFor: facts.standbyFor,
     socket: facts.stats === undefined ? "" : facts.socket,
     wanted,
     seconds: proofSeconds,

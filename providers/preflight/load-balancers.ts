@@ -2,10 +2,9 @@
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
-import { bindsFor } from "../openshift/haproxy/binds.ts";
+import { type Bind, bindInWords, bindsFor, isBoundAt } from "../openshift/haproxy/binds.ts";
 import type { FileEntry } from "../openshift/haproxy/edit.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
-import { portOfApi } from "../openshift/haproxy/probe.ts";
 import { loneServerRisk } from "../openshift/haproxy/refusals.ts";
 import {
   apiLines,
@@ -108,18 +107,40 @@ function judgeLoadBalancer(
         { about: `${name} ${row.backend}/${row.server}` },
       ),
   );
-  if (!facts.listening || (!facts.through.ready && broken.size !== identities.length)) {
-    const text = `${name}: the API does not answer through it at ${api} (${facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port"}${boundElsewhere(facts, identities, api)}): repair it first, or name where it does in openshift-masters:loadBalancers.${name}.api`;
-    passing.push(new Refusal("api-not-through", text, { about: name }));
-  }
-  return { refusals, passing, notes: [...maintainedServerNotes(name, facts, entries), ...reloadNotes(name, facts)] };
+  const binds = (unlessRefused(() => bindsFor(facts.config, identities)) ?? []).filter(
+    ({ port }) => port !== undefined,
+  );
+  if (!facts.listening || (!facts.through.ready && broken.size !== identities.length))
+    passing.push(new Refusal("api-not-through", silenceInWords(name, facts, binds, api), { about: name }));
+  const notes = [
+    ...standbyNotes(name, facts),
+    ...maintainedServerNotes(name, facts, entries),
+    ...reloadNotes(name, facts),
+  ];
+  return { refusals, passing, notes };
 }
 
-/** Where haproxy takes the requests to the masters, as the files say, if that is elsewhere. */
-function boundElsewhere({ config }: BalancerFacts, hosts: readonly HostIdentity[], api: string): string {
-  const binds = (unlessRefused(() => bindsFor(config, hosts)) ?? []).filter(({ port }) => port !== undefined);
-  if (binds.length === 0 || binds.some(({ port }) => String(port) === portOfApi(api))) return "";
-  return `; it binds ${binds.map(({ address, port, file, line }) => `${escapeControls(address)}:${port ?? ""} in ${file} line ${line}`).join(", ")}`;
+/** Names what haproxy binds, unless that is plainly the place that was asked. */
+function silenceInWords(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
+  const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
+  const isElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
+  const bound = isElsewhere || facts.api !== undefined ? `; it binds ${binds.map(bindInWords).join(", ")}` : "";
+  const silence = `${name}: the API does not answer through it at ${api} (${answer}${bound})`;
+  if (facts.standbyFor !== undefined)
+    return `${silence}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
+  const nameIt = `name where it does in openshift-masters:loadBalancers.${name}.api`;
+  return isElsewhere && facts.listening
+    ? `${silence}: ${nameIt}, or repair it if it answers nowhere`
+    : `${silence}: repair it first, or ${nameIt}`;
+}
+
+function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): string[] {
+  if (standbyFor === undefined) return [];
+  const proof =
+    stats === undefined
+      ? "without a stats socket that answers, it is only proved to run and listen"
+      : "it is proved by its statistics";
+  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${proof}`];
 }
 
 /** A reload forgets what haproxy was told at run time; what the files disable stays out. */
@@ -138,7 +159,7 @@ function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   const works = facts.workers || says(/^\s*master-worker\b/m);
   const byWorkers = works && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
   const handsOver = byWorkers || says(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
-  if (facts.stats === undefined)
+  if (facts.stats === undefined && facts.standbyFor === undefined)
     yield `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`;
   if (/^1\.[0-7]\b/.test(facts.version))
     yield `${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`;

@@ -1,16 +1,17 @@
-/** At which port the API answers through a haproxy. */
+/** At which address and port the API answers through a haproxy. */
 import type { HaproxySettings } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
 import { bracketed } from "../host/addresses.ts";
 import { type Unreachable, isReachable } from "../host/facts.ts";
 import { type KnownHosts, usualApiPort } from "../host/identity.ts";
 import { stayingMasters } from "../host/roles.ts";
-import { bindsFor, sniNamesFor } from "./binds.ts";
+import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "./binds.ts";
 import type { BalancerFacts } from "./facts.ts";
 import { identityAtBalancer } from "./switch.ts";
 
 /**
- * Tries the configured or usual port, then the ports that the files bind for the masters, then their SNI names.
+ * Tries the configured or usual port, then what the files bind for the masters, then their SNI names. An answer of
+ * its own counts before that of a partner. Without any answer, the facts are those of a place that it binds.
  * @param ask is given `host:port`, or nothing for the first try
  */
 export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
@@ -20,24 +21,33 @@ export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
 ): Promise<T> {
   const usual = await ask();
   if (api !== undefined || !isReachable<BalancerFacts>(usual) || apiAnswers(usual)) return usual;
-  for (const place of otherApiAddresses(usual, address, change)) {
+  const hosts = stayingMasters(change).map((name) => identityAtBalancer(usual, name, change));
+  const binds = unlessRefused(() => bindsFor(usual.config, hosts)) ?? [];
+  const names = unlessRefused(() => sniNamesFor(usual.config, hosts)) ?? [];
+  const usualPlace = `${bracketed(address)}:${usualApiPort}`;
+  const others: (T & BalancerFacts)[] = [];
+  for (const place of boundPlaces(binds, names, address).filter((bound) => bound !== usualPlace)) {
     const other = await ask(place);
-    if (isReachable<BalancerFacts>(other) && apiAnswers(other)) return other;
+    if (!isReachable<BalancerFacts>(other)) continue;
+    if (apiAnswers(other) && other.standbyFor === undefined) return other;
+    others.push(other);
   }
-  return usual;
+  const silent = binds.some((bind) => isBoundAt(bind, usualPlace)) ? usual : others.find(({ listening }) => listening);
+  return others.find(apiAnswers) ?? silent ?? usual;
 }
 
 const apiAnswers = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;
 
-/** Where haproxy takes the requests to the masters, as its files say, besides the usual port: the first few. */
-function otherApiAddresses(facts: BalancerFacts, address: string, change: KnownHosts): string[] {
-  const hosts = stayingMasters(change).map((name) => identityAtBalancer(facts, name, change));
-  const binds = unlessRefused(() => bindsFor(facts.config, hosts)) ?? [];
+/** Where haproxy takes the requests to the masters, as `host:port`: the first few. */
+function boundPlaces(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {
+  const places = binds.flatMap((bind) => {
+    // an address that comes from the environment cannot be asked for as it is written
+    const isNamed = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
+    return bind.port === undefined ? [] : `${bracketed(isNamed ? bind.address : ownAddress)}:${bind.port}`;
+  });
   const ports = [...new Set(binds.flatMap(({ port }) => port ?? []))];
-  const others = ports.filter((port) => port !== usualApiPort).slice(0, 3);
-  const names = (unlessRefused(() => sniNamesFor(facts.config, hosts)) ?? []).slice(0, 3);
   return [
-    ...others.map((port) => `${bracketed(address)}:${port}`),
-    ...names.flatMap((name) => ports.slice(0, 2).map((port) => `${name}:${port}`)),
+    ...[...new Set(places)].slice(0, 6),
+    ...sniNames.slice(0, 3).flatMap((name) => ports.slice(0, 2).map((port) => `${name}:${port}`)),
   ];
 }

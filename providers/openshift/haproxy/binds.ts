@@ -1,5 +1,7 @@
 /** Where clients reach the servers: which `bind` leads to which section. */
 import { groupBy } from "../../collections.ts";
+import { escapeControls } from "../../text/quote.ts";
+import { bracketed, canonicalAddress } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";
@@ -26,6 +28,17 @@ export interface Bind {
  */
 export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
   linesLeadingTo(config, hosts).flatMap(bindsOf);
+
+export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
+
+/** Whether a request to `host:port` arrives at this bind, as far as that can be told without DNS. */
+export const isBoundAt = (bind: Bind, api: string): boolean =>
+  bind.port === portPart(api) &&
+  (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(api)));
+
+/** `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9` */
+export const bindInWords = ({ address, port, file, line }: Bind): string =>
+  `${escapeControls(bracketed(address))}:${port ?? ""} in ${file} line ${line}`;
 
 /** Names by which those frontends tell TLS connections apart, as clients send them; in file order. */
 export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {

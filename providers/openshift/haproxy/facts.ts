@@ -1,6 +1,7 @@
 /** Reads what `balancerProbe` prints. */
 import { maskLine } from "../../text/mask.ts";
 import { escapeControls, lastLines } from "../../text/quote.ts";
+import { isIpLiteral } from "../host/addresses.ts";
 import {
   type FileFacts,
   type IdentityFacts,
@@ -39,10 +40,12 @@ export interface BalancerFacts {
   readonly socket: string;
   /** `level admin` is on its line. */
   readonly admin: boolean;
-  /** `host:port` where the API answers through it, if that was found elsewhere than at the usual port. */
+  /** `host:port` where the API answers through it, if that was found elsewhere than at its address and the usual port. */
   readonly api?: string;
   readonly listening: boolean;
   readonly through: Readiness;
+  /** The shared address that it binds and does not hold: `through` is then the answer of its partner. */
+  readonly standbyFor?: string;
   /** Name → addresses, as that host resolves the names on its server lines and those of masters. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
 }
@@ -57,6 +60,7 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
   const words = partLines(parts.get("words"));
   const [level = "", ...socket] = partWord(parts.get("socket")).split(" ");
   const { files, filesSeen } = configFiles(parts, path);
+  const standbyFor = partWord(parts.get("standby"));
   return {
     identity: readIdentity(parts),
     config: new HaproxyConfig(files),
@@ -76,6 +80,7 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
     ...(api !== undefined && { api }),
     listening: partLines(parts.get("listening")).some((line) => line.startsWith("LISTEN")),
     through: readinessOf(parts.get("through")),
+    ...(isIpLiteral(standbyFor) && { standbyFor }),
     aliases: Object.fromEntries(
       partLines(parts.get("aliases")).map((line) => {
         const [name = "", ...addresses] = line.split(" ");

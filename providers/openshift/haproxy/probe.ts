@@ -9,6 +9,7 @@ import { scriptInParts } from "../host/framed-answers.ts";
 import type { KnownHosts } from "../host/identity.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
 import { allWithRole } from "../host/roles.ts";
+import { sharedAddressShell, standbyShell } from "./standby.ts";
 import { apiThroughBalancer } from "./switch.ts";
 
 /** `ask SOCKET COMMAND`: whatever the host has that can talk to a unix socket. */
@@ -160,6 +161,8 @@ value socket "$best"
 socket=\${best#* }
 if [ -n "$socket" ]; then checked stats ask "$socket" 'show stat'; fi
 part listening ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)}
+${sharedAddressShell(portOfApi(options.api))}${standbyShell(options.api, options.address)}
+part standby standby
 ${readinessShell("through", options.api, options.address)}
 part through through`);
 }

@@ -3,6 +3,7 @@ import { maskLine } from "../../text/mask.ts";
 import { escapeControls, lastLines, quote, sh } from "../../text/quote.ts";
 import { readinessShell } from "../host/probe.ts";
 import { askSocketShell, portOfApi, startTimeShell } from "./probe.ts";
+import { sharedAddressShell } from "./standby.ts";
 import { type PoolServer, backendOf } from "./switch.ts";
 
 /** What the statistics must show of a server. */
@@ -90,6 +91,8 @@ export interface BalancerProof {
   readonly api: string;
   /** The load balancer's own address. */
   readonly address: string;
+  /** The shared address that it binds and did not hold at the last look. */
+  readonly standbyFor?: string | undefined;
   /** Empty: haproxy has no stats socket. */
   readonly socket: string;
   readonly wanted: readonly ExpectedServer[];
@@ -113,6 +116,15 @@ const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $
       else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print k " is " s
       else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
 
+/** A standby must listen at the shared address. The API is asked only if the address has moved to it meanwhile. */
+const standbyProof = ({ standbyFor, api }: BalancerProof): string =>
+  standbyFor === undefined
+    ? ""
+    : sharedAddressShell(portOfApi(api)) +
+      sh`  listens_at ${standbyFor} || { echo ${`nothing listens at ${standbyFor}, port ${portOfApi(api)}`}; return; }
+  if held_elsewhere ${standbyFor}; then return; fi
+`;
+
 /** Looks until everything is as wanted; when the time is over, it prints what is not. */
 export const proofScript = (options: BalancerProof): string => {
   const unit = `${options.service}.service`;
@@ -135,7 +147,7 @@ ${
       : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
   rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(wanted)} ${judgeStatsShell})
   [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
-  }  answer=$(through)
+  }${standbyProof(options)}  answer=$(through)
   case $answer in *"
 ok
 200") ;; *) printf '%s\\n' "the API through ${options.api} (/$(printf '%s' "$answer" | head -n 1)): HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac

@@ -420,14 +420,14 @@ describe("names and the API", () => {
     );
   });
   it("who listens on the API's port, and what it answers there", async () => {
-    host.fake("ss", 'echo "$*" >"$HERE/ss"; echo State; echo "LISTEN 0 9 *:443 *:*"');
+    host.fake("ss", 'echo "$*" >>"$HERE/ss"; echo State; echo "LISTEN 0 9 *:443 *:*"');
     host.fake(
       "curl",
       `printf '%s\\n' "$@" >>"$HERE/curl"; for u; do :; done; case $u in */readyz) printf 'ok\\n200' ;; *) printf 'no\\n404' ;; esac`,
     );
     host.file("haproxy.cfg", "#\n");
     const { facts } = await probeBalancer({ api: "[fd00::5]:443" });
-    assert.equal(host.read("ss"), "-ltn sport = :443\n");
+    assert.equal(host.read("ss"), "-ltn sport = :443\n-ltn src [fd00::5]:443\n");
     assert.match(host.read("curl"), /^https:\/\/\[fd00::5\]:443\/healthz\/ready$/m);
     assert.deepEqual([facts.listening, facts.through], [true, { ready: true, asked: "/readyz", seen: "HTTP 200" }]);
   });

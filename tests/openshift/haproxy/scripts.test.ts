@@ -335,6 +335,22 @@ describe("proofScript", () => {
       assert.deepEqual(await proved({}, shell), { code: 0, stdout: "", stderr: "" });
       assert.deepEqual([orders(), waited()], [["show stat"], 0]);
     });
+  describe("on the standby of a keepalived pair", () => {
+    const standby = { api: "192.168.55.7:8443", standbyFor: "192.168.55.7" };
+    beforeEach(() => void host.fake("ip", "echo 192.168.55.7 dev eth0"));
+    it("the API is asked only once the address has moved here", async () => {
+      host.fake("curl", "printf 'no\\n503'");
+      assert.deepEqual(await proved(standby), { code: 0, stdout: "", stderr: "" });
+      host.fake("ip", "echo local 192.168.55.7 dev lo");
+      assert.match((await proved(standby)).stdout, /HTTP 503/);
+    });
+    it("its partner's answer makes up neither for a server nor for its socket", async () => {
+      host.fake("ss", "echo State; case $2 in sport*) echo LISTEN ;; esac");
+      assert.equal((await proved(standby)).stdout, "nothing listens at 192.168.55.7, port 8443\n");
+      host.socket(rows(row("master0"), row("master1", { status: "DOWN" })));
+      assert.match((await proved(standby)).stdout, /master1 is DOWN/);
+    });
+  });
   it("looks until it is so", async () => {
     host.file("better", rows(...good));
     host.socket(rows(row("master0", { status: "DOWN" }), row("master1")));

@@ -11,7 +11,7 @@ import { sh } from "../../providers/text/quote.ts";
 import { putFilesIn } from "../remote/home.ts";
 import { keygen } from "../remote/sshd.ts";
 import { makeProjectFolder, npmInstall, runWithEnvironment, tarball } from "./installed.ts";
-import { assertSucceeded, memberIdsOn, onlyWithAll, runScriptOn } from "./stack.ts";
+import { assertSucceeded, changeNetworkOf, memberIdsOn, onlyWithAll, runScriptOn } from "./stack.ts";
 
 const inventoryWith = (masters: string): string =>
   `[OSEv3:children]\nmasters\nlb\n[masters]\n${masters}\n[etcd:children]\nmasters\n[nodes:children]\nmasters\n[lb]\nlb-0\nlb-1\n`;
@@ -28,9 +28,9 @@ test("init, preview and up work as `ssh` and `ansible-inventory` do", onlyWithAl
   }
   // as a keepalived pair: lb-0 holds the shared address, and lb-1 binds nothing else
   const shared = "192.168.55.7";
-  assertSucceeded(await runScriptOn("lb-0", `ip address add ${shared}/24 dev eth0`));
-  const standby = `sysctl -w net.ipv4.ip_nonlocal_bind=1 &&
-    sed -i 's/bind [*]*:8443/bind ${shared}:8443/' /etc/haproxy/haproxy.cfg && systemctl restart haproxy`;
+  changeNetworkOf("lb-0", "ip", "address", "add", `${shared}/24`, "dev", "eth0");
+  changeNetworkOf("lb-1", "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind");
+  const standby = `sed -i 's/bind [*]*:8443/bind ${shared}:8443/' /etc/haproxy/haproxy.cfg && systemctl restart haproxy`;
   assertSucceeded(await runScriptOn("lb-1", standby));
   assertSucceeded(await runScriptOn("master-1", "echo 'Anna changed ETCD_INITIAL_CLUSTER' >>/etc/etcd/etcd.conf"));
   const at = (host: string): string => hosts[host] ?? assert.fail(host);

@@ -342,10 +342,13 @@ export async function makeLeader(...wanted: readonly [string, ...string[]]): Pro
  * A link breaks: nobody reaches the host any more, and it reaches nobody. What is on its way is dropped, not refused.
  */
 export function cutLink(host: string): () => void {
-  const pid = execFileSync("podman", ["inspect", "-f", "{{.State.Pid}}", containerName(host)], {
-    encoding: "utf8",
-  }).trim();
-  const link = (state: string) => execFileSync("nsenter", ["-t", pid, "-n", "ip", "link", "set", "eth0", state]);
+  const link = (state: string): void => changeNetworkOf(host, "ip", "link", "set", "eth0", state);
   link("down");
   return () => link("up");
+}
+
+/** Runs a command of this machine in a host's network, which only a master may change by itself. */
+export function changeNetworkOf(host: string, ...command: readonly string[]): void {
+  const pid = execFileSync("podman", ["inspect", "-f", "{{.State.Pid}}", containerName(host)], { encoding: "utf8" });
+  execFileSync("nsenter", ["-t", pid.trim(), "-n", ...command]);
 }

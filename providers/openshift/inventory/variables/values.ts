@@ -2,9 +2,9 @@
 import { pythonString } from "../model/host-names.ts";
 import type { VariableValue, Variables } from "../model/inventory.ts";
 
-/** The names of each; the first that is set counts. */
+/** The names of each; the first that is set counts, as for Ansible. */
 export const connectionVariables = {
-  host: ["ansible_host", "ansible_ssh_host"],
+  host: ["ansible_ssh_host", "ansible_host"],
   clusterAddress: ["openshift_ip"],
   user: ["ansible_ssh_user", "ansible_user"],
   port: ["ansible_ssh_port", "ansible_port"],

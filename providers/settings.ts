@@ -29,6 +29,13 @@ const hostName = z.string().refine(isHostName, { error: "expected a host name as
 
 const address = z.string().refine(isAddress, { error: "expected an IP address or a host name" });
 
+/** An alias of ssh's configuration may have capitals and underscores. */
+const addressOrAlias = z
+  .string()
+  .refine((text) => isAddress(text) || /^[A-Za-z_][\w.-]*$/.test(text), {
+    error: "expected an IP address or a host name",
+  });
+
 const absolute = z.string().regex(/^\/[^\0\n]*$/, { error: "expected an absolute path" });
 
 const oneLine = z
@@ -48,7 +55,7 @@ const bastion = z.strictObject({
 /** SSH settings by which one host overrides the common `ssh`. */
 export const logInFields = {
   // where SSH reaches it, if the cluster knows it by another address
-  sshAddress: address.optional(),
+  sshAddress: addressOrAlias.optional(),
   user: oneLine.optional(),
   port: port.optional(),
   become: z.boolean().optional(),

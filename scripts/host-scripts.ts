@@ -84,7 +84,7 @@ export const hostScripts = (): Record<string, string> => ({
   gitProbe: gitProbe([file.path], "/root"),
   hashedFilesScript: hashedFilesScript(credentialTable(sampleHost, "/backup")),
   identityProbe,
-  ansibleVariablesScript: ansibleVariablesScript(file.path, ["HOME=/root"], "."),
+  ansibleVariablesScript: ansibleVariablesScript(file.path, "."),
   variableFilesProbe: `beside=/etc/ansible${variableFilesProbe}`,
   inventoryProbe: inventoryProbe(file.path, sampleHost),
   journalScript: journalScript(["a line"], "mark"),

@@ -26,7 +26,7 @@ export interface AnsibleAccess {
   readonly logIn: AnsibleLogIn;
   /** The file of `ssh -F`. */
   readonly sshConfig: string | undefined;
-  /** It lies behind a proxy that was not understood. */
+  /** It may lie behind a proxy that was not understood. */
   readonly isWayUnknown: boolean;
   /** Each with what to do; without values, which may be secrets. */
   readonly notTaken: readonly string[];
@@ -47,10 +47,8 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const kinds = ["sshArgs", "commonArgs", "extraArgs"] as const;
   const ssh = readSshArguments(kinds.map((kind) => read(kind, intoSshConfig) ?? "").join(" "));
   const bastion = ssh && bastionOfArguments(ssh);
-  const namesProxy = kinds.some((kind) =>
-    /proxy(?:jump|command)|(?:^|\s)-J/i.test(valueOf(connectionVariables[kind][0]) ?? ""),
-  );
-  const isWayUnknown = namesProxy && bastion === undefined;
+  const isWayUnknown =
+    bastion === undefined && kinds.some((kind) => mayNameProxy(valueOf(connectionVariables[kind][0])));
   const user = read("user", "set ssh.user") ?? ssh?.options.get("user");
   const port = read("port", "set ssh.port", /^\d{1,5}$/) ?? ssh?.options.get("port");
   const key = read("key", "set ssh.privateKeyPath") ?? ssh?.options.get("identityfile");
@@ -84,6 +82,10 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
 
 const intoSshConfig = "write it into ~/.ssh/config, and set ssh.config to true";
 const takenOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
+
+/** An encrypted value may name one too, and so may a template that stands for whole options. */
+const mayNameProxy = (words: string | undefined): boolean =>
+  words === undefined || /proxy(?:jump|command)|(?:^|\s)(?:-J|\{[{%])/i.test(words);
 
 function valueFlaw(value: string | undefined, form: RegExp): string | undefined {
   if (value === undefined) return "is encrypted";

@@ -20,7 +20,7 @@ interface ScannedKey {
 }
 
 /**
- * The text of a known_hosts for all hosts and bastions that answer; undefined if all are known. A bastion is confirmed
+ * The text of a known_hosts for the hosts and their bastions; undefined if all are known. A bastion is confirmed
  * before anything goes through it. `yes` skips the question.
  * @param earlier the file with the keys that an earlier run confirmed
  * @throws Refusal when a host shows another key than the known one, or none is confirmed
@@ -75,7 +75,7 @@ async function scanHostKey(connections: Connections, route: SshRoute, check: Hos
     return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
   } catch (error) {
     console.log(`${hopInWords(route)} showed no host key: ${escapeControls(messageOf(error))}`);
-    return [];
+    return check.keys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
   }
 }
 

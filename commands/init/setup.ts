@@ -7,6 +7,7 @@ import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/openshift/inventory/variables/notes.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
+import { isHostName } from "../../providers/settings.ts";
 import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import { Refusal, messageOf } from "../../providers/text/refusal.ts";
 import { withProgress } from "../../tools/say.ts";
@@ -47,11 +48,13 @@ async function listHosts(path: string, tell: (notes: readonly string[]) => void)
   tell([...repeatedVariableNotes(all), ...unreadVariableNotes(all.beside), ...scaleUpNotes(all)]);
   let defaults: ReadonlyMap<string, string> | undefined;
   try {
-    defaults = defaultLogIn();
+    defaults = defaultLogIn(path);
   } catch (error) {
     tell([`no log-in is taken over from ansible.cfg: ${messageOf(error)}`]);
   }
   const hosts = hostsOfInventory(all, defaults);
+  const misnamed = "a declared name has only small letters, digits, - and dots: rename it in the configuration";
+  tell(notesOnHosts(hosts, ({ name }) => (isHostName(name) ? [] : [misnamed])));
   if (hosts.some(({ kind }) => kind === "masters")) return hosts;
   throw new Refusal("usage", `${path} has no host in [masters]: name the cluster's inventory with --inventory`);
 }

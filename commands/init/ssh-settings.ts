@@ -1,8 +1,9 @@
 /** Turns Ansible's log-ins into the stack's `ssh` settings, and what each host has of its own. */
 import { existsSync } from "node:fs";
 import { userInfo } from "node:os";
-import { dirname, resolve } from "node:path";
+import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { foldersNear } from "../../providers/ansible-inventory/look-default.ts";
 import { filterKeys } from "../../providers/collections.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
@@ -78,8 +79,7 @@ function withChoice(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
 
 /** A relative path starts where Ansible is run: here, or near the inventory. */
 function locate(path: string, { inventory }: LogInChoice): string {
-  const folders = [".", inventory, dirname(inventory), dirname(dirname(inventory))];
-  const candidates = folders.map((folder) => resolve(folder, expandHome(path)));
+  const candidates = foldersNear(inventory).map((folder) => resolve(folder, expandHome(path)));
   return portablePath(candidates.find((candidate) => existsSync(candidate)) ?? resolve(expandHome(path)));
 }
 
@@ -106,12 +106,15 @@ async function withSshConfig(
   }
 }
 
-/** ssh offers a bastion its usual keys, not that of the host behind it; and the agent may hold an encrypted key. */
+/** ssh tries all its usual keys and the agent where no key is named, and the agent may hold an encrypted one. */
 async function needsKeysOfSsh(hosts: readonly InventoryHost[]): Promise<boolean> {
   if (hosts.some(({ logIn: { bastion = false } }) => bastion !== false && bastion.privateKeyPath === undefined))
     return true;
-  if ((process.env["SSH_AUTH_SOCK"] ?? "") === "") return false;
-  const files = [...new Set(hosts.flatMap(({ logIn }) => logIn.privateKeyPath ?? usualKey() ?? []))];
+  const hasAgent = (process.env["SSH_AUTH_SOCK"] ?? "") !== "";
+  const hasChoice = usualKeys().length + Number(hasAgent) > 1;
+  if (hasChoice && hosts.some(({ logIn }) => logIn.privateKeyPath === undefined)) return true;
+  if (!hasAgent) return false;
+  const files = [...new Set(hosts.flatMap(({ logIn }) => logIn.privateKeyPath ?? []))];
   const loaded = await Promise.allSettled(
     files.map((privateKeyPath) => loadIdentity({ privateKeyPath, agent: false }, undefined)),
   );
@@ -130,13 +133,13 @@ function withBastionUser(host: InventoryHost, user?: string): InventoryHost {
 const withoutSshConfig = (host: InventoryHost): InventoryHost =>
   withBastionUser({ ...host, logIn: { port: 22, bastion: false, ...host.logIn } });
 
-const usualKey = (): string | undefined =>
-  ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].find((path) => existsSync(expandHome(path)));
+const usualKeys = (): string[] =>
+  ["~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"].filter((path) => existsSync(expandHome(path)));
 
 function withGuessedKey({ port, ...rest }: SshSettings): Omit<ChosenSsh, "hosts"> {
   const settings = { ...rest, ...(port !== 22 && { port }) };
   if (settings.privateKeyPath !== undefined) return { settings, comments: {} };
-  const privateKeyPath = usualKey();
+  const [privateKeyPath] = usualKeys();
   return privateKeyPath === undefined
     ? { settings: { ...settings, agent: true }, comments: { agent: "no private key was found in ~/.ssh" } }
     : { settings: { ...settings, privateKeyPath }, comments: { privateKeyPath: "a guess" } };

@@ -48,9 +48,22 @@ export function defaultInventory(surroundings: AnsibleSurroundings = surrounding
     : { path: expandPath(value, dirname(config), surroundings.home), through: `which ${config} names${besides}` };
 }
 
-/** See `logInOfAnsibleCfg`. @throws Refusal */
-export function defaultLogIn(surroundings: AnsibleSurroundings = surroundingsOfProcess()): Map<string, string> {
-  const { config } = findAnsibleCfg(surroundings);
+/** Where Ansible may be run for an inventory: here, or near it. */
+export const foldersNear = (inventory: string): string[] => [
+  process.cwd(),
+  inventory,
+  dirname(inventory),
+  dirname(dirname(inventory)),
+];
+
+/** See `logInOfAnsibleCfg`; as if Ansible ran in the first of these folders that has the file. @throws Refusal */
+export function defaultLogIn(inventory: string): Map<string, string> {
+  const surroundings = surroundingsOfProcess();
+  const hasOwn = (folder: string): boolean => folder !== surroundings.system && existsSync(join(folder, "ansible.cfg"));
+  const { config } = findAnsibleCfg({
+    ...surroundings,
+    folder: foldersNear(inventory).find(hasOwn) ?? surroundings.folder,
+  });
   if (config === undefined) return new Map();
   const logIn = logInOfAnsibleCfg(readAnsibleCfg(config), config);
   const key = logIn.get("ansible_private_key_file") ?? "";

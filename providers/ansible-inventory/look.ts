@@ -5,9 +5,13 @@ import { ansibleTimeout } from "../openshift/inventory/ansible-check.ts";
 import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../openshift/inventory/facts.ts";
 import { type Variables, nothingBeside } from "../openshift/inventory/model/inventory.ts";
 import { InventoryTexts } from "../openshift/inventory/texts.ts";
-import { ansibleVariablesScript, readAnsibleVariables } from "../openshift/inventory/variables/ansible.ts";
+import {
+  ansibleVariablesScript,
+  environmentAsInput,
+  readAnsibleVariables,
+} from "../openshift/inventory/variables/ansible.ts";
 import { type ScriptRunner, askHost } from "../remote/host/host.ts";
-import { thisMachine } from "../remote/machine/local-host.ts";
+import { administratorsEnvironment, thisMachine } from "../remote/machine/local-host.ts";
 
 /**
  * Never throws. Ansible is asked only where there are files of variables, and again only when a file has changed.
@@ -32,14 +36,10 @@ export async function askForInventory(
   return { ...facts, texts: new InventoryTexts(files, undefined, { ...beside, byAnsible, unread }) };
 }
 
-/** They hold paths, by which Ansible finds its configuration and the vault's password. */
-const passedToAnsible = ["HOME", "ANSIBLE_CONFIG", "ANSIBLE_VAULT_PASSWORD_FILE", "ANSIBLE_VAULT_IDENTITY_LIST"];
-
 function askForVariables(machine: ScriptRunner, path: string): Promise<Map<string, Variables> | Unreachable> {
   const isHere = machine.name === thisMachine.name;
-  const names = passedToAnsible.filter((name) => isHere && name in process.env);
-  const environment = names.map((name) => `${name}=${process.env[name] ?? ""}`);
-  const script = ansibleVariablesScript(path, environment, isHere ? process.cwd() : ".");
-  const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20 };
+  const stdin = environmentAsInput(isHere ? administratorsEnvironment() : {});
+  const script = ansibleVariablesScript(path, isHere ? process.cwd() : ".");
+  const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20, stdin };
   return askHost(machine, script, options, readAnsibleVariables);
 }

@@ -123,7 +123,7 @@ function hiddenHostNotes(all: Inventories, change: Change, before: HostAddresses
   );
   if (hidden.length === 0) return [];
   const templated = templatedHosts(all.resolved);
-  const template = `the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}), which is not resolved: if one of them is meant, take it out by hand`;
+  const template = `the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
   return [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)].map(
     (why) => `the inventory has ${hidden.join(", ")} by no name or address, and ${why}`,
   );

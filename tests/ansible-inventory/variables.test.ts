@@ -114,6 +114,9 @@ it("Ansible opens a vault, and logs nothing; without its password the file is na
   const { world, change } = removalPlanOf(4, [3]);
   const leaving = judgeInTexts({ ...world, inventory: locked }, change, mastersOf(4));
   assert.match(leaving.notes.join("\n"), /has master-3\S+ by no name or address, and the variables in \S+ocp-m3\.yml/);
+  putInHome({ password: '#!/bin/sh\necho "$VAULT_WORD"\n' });
+  chmodSync("password", 0o700);
+  process.env["VAULT_WORD"] = "secret";
   putInHome({ "ansible.cfg": "[defaults]\nvault_password_file = password\nlog_path = ansible.log\n" });
   assert.deepEqual(adoptionWith(await withAnsible()).refusals, []);
   assert.ok(!existsSync("ansible.log"));
@@ -176,6 +179,12 @@ for (const [where, files, order] of [
     assert.equal(readFileSync("hosts", "utf8"), aliasLines(3));
     assert.ok(existsSync("host_vars/retired-101010-abcdef/ocp-m3.yml"));
   });
+
+it("a template in group_vars does not hide the ansible_ssh_host of a line", async () => {
+  const hosts = aliasLines(4).replace(/m(\d)/g, (name, n) => `${name} ansible_ssh_host=${masterAddress(Number(n))}`);
+  putInHome({ hosts, "group_vars/all": 'ansible_host: "{{ inventory_hostname }}.example.com"' });
+  assert.deepEqual(adoptionWith(await withAnsible()).refusals, []);
+});
 
 it("an address that group_vars give to several hosts takes none of them out", async () => {
   putInHome({ hosts: aliasLines(4), "group_vars/all": `ansible_host: ${masterAddress(3)}` });

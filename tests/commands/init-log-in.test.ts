@@ -18,11 +18,12 @@ after(() => Promise.all([sshd.stop(), bastion.stop()]));
 useEmptyHome();
 mock.method(console, "log", () => undefined);
 
-const setUp = (yes = true) => findProjectSetup({ inventory: resolve("hosts"), user: undefined, key: undefined, yes });
+const setUp = (yes = true, inventory = "hosts") =>
+  findProjectSetup({ inventory: resolve(inventory), user: undefined, key: undefined, yes });
 
 /** What is written, once every master was logged in to with it. */
-async function workingSettings(connectionsNeeded: number): Promise<Settings> {
-  const text = configText(await setUp());
+async function workingSettings(connectionsNeeded: number, inventory?: string): Promise<Settings> {
+  const text = configText(await setUp(true, inventory));
   assert.doesNotMatch(text, /could not be asked/);
   putInHome({ "stack.yaml": text });
   const settings = settingsFromConfig(readStackConfig("stack.yaml"), {});
@@ -74,25 +75,45 @@ it("a bastion gets ssh's usual key, as it does from Ansible", async () => {
   assert.equal((await workingSettings(3)).ssh.config, true);
 });
 
-const aliases = `Host m1\n HostName 127.0.0.1\nHost second\n HostName 127.0.0.2\nHost m1 second\n ProxyJump jump\n Port ${sshd.port}
+const aliases = `Host m1\n HostName 127.0.0.1\nHost ocp_2\n HostName 127.0.0.2\nHost m1 ocp_2\n ProxyJump jump\n Port ${sshd.port}
 Host jump\n HostName 127.0.0.1\n Port ${bastion.port}\nHost *\n User ${testUser}\n IdentityFile ${sshd.clientKey}\n`;
 
 it("by ~/.ssh/config, which is followed and not copied; one host's variable does not become common", async () => {
   putInHome({ hosts: twoMasters.hosts, ".ssh/config": `StrictHostKeyChecking no\n${aliases}` });
-  putInHome({ "host_vars/m1": `ansible_user: ${testUser}`, "host_vars/m2": "ansible_host: second" });
+  putInHome({ "host_vars/m1": `ansible_user: ${testUser}`, "host_vars/m2": "ansible_host: ocp_2" });
   const { ssh, masters } = await workingSettings(3);
   assert.deepEqual(ssh, { config: true, become: false, knownHosts: "./known_hosts" });
   assert.deepEqual(masters, {
     m1: { ...plainLines.m1, user: testUser },
-    m2: { ...plainLines.m2, sshAddress: "second" },
+    m2: { ...plainLines.m2, sshAddress: "ocp_2" },
   });
   assert.match(readFileSync("stack.yaml", "utf8"), /^# m1, m2: not taken over .*: StrictHostKeyChecking$/m);
 });
 
-it("by the file that ansible.cfg gives to ssh", async () => {
-  putInHome({ hosts: twoMasters.hosts, "host_vars/m2": "ansible_host: second", "ssh.cfg": aliases });
-  putInHome({ "ansible.cfg": "[ssh_connection]\nssh_args = -F ssh.cfg -o ControlPersist=60s\n" });
-  assert.equal((await workingSettings(3)).ssh.config, "./ssh.cfg");
+it("by the file that the ansible.cfg near the inventory gives to ssh", async () => {
+  putInHome({
+    "a/inventory/hosts": twoMasters.hosts,
+    "a/inventory/host_vars/m2": "ansible_host: ocp_2",
+    "a/ansible.cfg": "[ssh_connection]\nssh_args = -F ssh.cfg -o ControlPersist=60s\n",
+    "a/ssh.cfg": aliases.replace(sshd.clientKey, "key"),
+    "a/key": twoMasters.key,
+  });
+  assert.equal((await workingSettings(3, "a/inventory/hosts")).ssh.config, "./a/ssh.cfg");
+});
+
+it("the only usual key is a guess; of several, all are tried", async () => {
+  const keyless = `ansible_user: ${testUser}\nansible_port: ${sshd.port}\n`;
+  putInHome({ ...twoMasters, "group_vars/all.yml": keyless, ".ssh/id_rsa": twoMasters.key });
+  assert.equal((await workingSettings(2)).ssh.privateKeyPath, "~/.ssh/id_rsa");
+  keygen(".ssh/id_ed25519", "ed25519");
+  assert.equal((await workingSettings(2)).ssh.config, true);
+});
+
+it("a known host that is down keeps its key", async () => {
+  const line = `[127.0.0.3]:${sshd.port} ${bastion.hostKey("ed25519")}\n`;
+  putInHome({ ...twoMasters, "host_vars/m2.yml": "ansible_host: 127.0.0.3", ".ssh/known_hosts": line });
+  assert.match((await setUp()).hosts[1]?.guess ?? "", /could not be asked/);
+  assert.ok(readFileSync("known_hosts", "utf8").includes(line));
 });
 
 it("a host whose way is unknown is not connected to", async () => {

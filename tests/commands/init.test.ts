@@ -96,6 +96,8 @@ describe("how Ansible logs in", () => {
     ["ansible_ssh_common_args=-o ProxyCommand='ssh -W canary:22 b'", /not one plain bastion/, true],
     ["ansible_ssh_common_args=-o ProxyCommand='ssh canary", /never closed/, true],
     ["ansible_ssh_common_args=-J {{ canary }}", /is a template/, true],
+    ["ansible_ssh_common_args={{ canary }}", /is a template/, true],
+    ["ansible_ssh_common_args=-o ControlPath={{ canary }}", /is a template/, false],
     ["ansible_ssh_extra_args=-o CertificateFile=canary", /^certificatefile of the arguments/, false],
     ["ansible_user={{ canary }}", /^ansible_user, which is a template: set ssh\.user$/, false],
     ["ansible_port=canary", /^ansible_port, which has a value/, false],

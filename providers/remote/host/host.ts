@@ -99,7 +99,7 @@ export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 export async function askHost<T>(
   host: ScriptRunner,
   script: string,
-  options: Pick<CommandOptions, "what" | "deadline" | "limit">,
+  options: Pick<CommandOptions, "what" | "deadline" | "limit" | "stdin">,
   read: (stdout: string) => T,
 ): Promise<T | Unreachable> {
   try {

@@ -31,6 +31,23 @@ export async function runConcurrently<W, T>(
   return results;
 }
 
+/** For work that turns up piece by piece: the returned function runs at most `atOnce` at a time, in their order. */
+export function takingTurns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
+  const waiting: (() => void)[] = [];
+  let free = atOnce;
+  return async (work) => {
+    if (free > 0) free -= 1;
+    else await new Promise<void>((go) => waiting.push(go));
+    try {
+      return await work();
+    } finally {
+      const next = waiting.shift();
+      if (next === undefined) free += 1;
+      else next();
+    }
+  };
+}
+
 /** One error for all that failed at the same time. */
 function combinedError(failures: readonly unknown[]): unknown {
   if (failures.length === 1) return failures[0];

@@ -3,6 +3,7 @@
  * group, so that all it started can be ended.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { filterKeys } from "../../collections.ts";
 import { commandSent, faultsWithoutLink, withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
 import {
@@ -16,6 +17,10 @@ import { recordCommand } from "../record/open-step.ts";
 
 /** Milliseconds a script has to clean up after TERM. */
 const grace = 10_000;
+
+/** For commands that the administrator configured for ssh or Ansible: all but the stack's secrets. */
+export const administratorsEnvironment = (): Record<string, string | undefined> =>
+  filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
 export const thisMachine: ScriptRunner = {
   name: "this machine",

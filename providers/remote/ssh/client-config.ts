@@ -4,10 +4,11 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
-import { filterKeys, groupBy } from "../../collections.ts";
+import { groupBy } from "../../collections.ts";
 import { escapeControls, lastLines } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
+import { administratorsEnvironment } from "../machine/local-host.ts";
 
 /** Option, in small letters → its values. */
 export type ClientOptions = ReadonlyMap<string, readonly string[]>;
@@ -75,22 +76,23 @@ export class ClientConfig {
   }
 }
 
-/** For the commands of the configuration: the administrator's environment, without the stack's secrets. */
-export const environmentForSsh = (): Record<string, string | undefined> =>
-  filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
-
 function askSsh(file: string | undefined, host: string, more: readonly string[]): Promise<ClientOptions> {
   const refusal = (text: string): Refusal => new Refusal("ssh-config", `ssh.config: ${escapeControls(text)}`);
   // ssh puts the name into shell commands as it stands
   if (!/^[\w:][\w.:-]*$/.test(host)) return Promise.reject(refusal(`${host} is no name that ssh can be asked about`));
   const words = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...more, "--", host];
   return new Promise((resolve, reject) => {
-    execFile("ssh", words, { env: environmentForSsh(), timeout: answerDeadline * 1000 }, (error, stdout, stderr) => {
-      if (error === null) resolve(printedOptions(stdout));
-      else if (error.code === "ENOENT") reject(refusal("there is no ssh on the PATH: install OpenSSH's client"));
-      else if (error.killed === true) reject(refusal(`\`ssh -G ${host}\` gave no answer within ${answerDeadline} s`));
-      else reject(refusal(`ssh does not take its configuration (${lastLines(stderr, 3).join("; ")}): mend that`));
-    });
+    execFile(
+      "ssh",
+      words,
+      { env: administratorsEnvironment(), timeout: answerDeadline * 1000 },
+      (error, stdout, stderr) => {
+        if (error === null) resolve(printedOptions(stdout));
+        else if (error.code === "ENOENT") reject(refusal("there is no ssh on the PATH: install OpenSSH's client"));
+        else if (error.killed === true) reject(refusal(`\`ssh -G ${host}\` gave no answer within ${answerDeadline} s`));
+        else reject(refusal(`ssh does not take its configuration (${lastLines(stderr, 3).join("; ")}): mend that`));
+      },
+    );
   });
 }
 

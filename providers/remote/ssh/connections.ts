@@ -7,7 +7,7 @@ import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import { commandSent } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
-import { runConcurrently } from "../machine/concurrently.ts";
+import { runConcurrently, takingTurns } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
 import { NoConnection, OnlyGroupExchange, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
@@ -34,7 +34,10 @@ export class Connections {
   /** Connections that are open or being opened, by host; failed and lost ones are taken out. */
   readonly #connections = new Map<string, Promise<SshConnection>>();
   readonly #identities = new Map<string, Promise<SshIdentity>>();
-  #slow: Promise<void> = Promise.resolve();
+  /** Queues work that blocks this process for seconds, so that other connections are served in between. */
+  readonly #oneByOne = takingTurns(1);
+  /** Each ProxyCommand may log in to the same bastion, whose sshd drops log-ins beyond 10 at a time (MaxStartups). */
+  readonly #fewAtOnce = takingTurns(5);
   #closed = false;
   #flaws = 0;
   #guard: HostContext["guard"] | undefined;
@@ -157,16 +160,6 @@ export class Connections {
     return connection;
   }
 
-  /** Queues work that blocks this process for seconds, so that other connections are served in between. */
-  #oneByOne<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#slow.then(work);
-    this.#slow = done.then(
-      () => undefined,
-      () => undefined,
-    );
-    return done;
-  }
-
   async #logIn(route: SshRoute): Promise<SshConnection> {
     const choice = JSON.stringify(route.keys);
     const loading = this.#identities.get(choice) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
@@ -187,7 +180,8 @@ export class Connections {
         throw error;
       });
     };
-    return attempt(false).catch((error: unknown) => {
+    const first = route.proxyCommand === undefined ? attempt(false) : this.#fewAtOnce(() => attempt(false));
+    return first.catch((error: unknown) => {
       if (!(error instanceof OnlyGroupExchange)) throw error;
       return this.#oneByOne(() => attempt(true));
     });

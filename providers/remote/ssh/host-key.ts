@@ -15,6 +15,8 @@ export interface HostKeyLookup {
   /** The deciding one first. */
   readonly names: readonly string[];
   readonly port: number;
+  /** As for ssh, an entry without a port counts where there is none with it. */
+  readonly orWithoutPort?: boolean;
 }
 
 /** What must be true of the key a host shows. */
@@ -25,6 +27,8 @@ export interface HostKeyCheck {
   accepts(key: Buffer): boolean;
   /** Why the key was, or would be, refused; undefined = it was accepted or never shown. */
   refused(): { verdict: HostKeyVerdict; seen: string; remedy: string } | undefined;
+  /** The keys that the deciding file has for the host. */
+  readonly keys: readonly Buffer[];
   /** The file that decides. */
   readonly file: string;
   /** Key types known_hosts has, for messages. */
@@ -43,20 +47,29 @@ const algorithmsOf: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> 
  * Looks a host up. The files are read each time: what the administrator adds to them counts at the next attempt.
  * @throws Refusal when none of them can be read
  */
-export async function hostKeyCheck({ files, names, port }: HostKeyLookup): Promise<HostKeyCheck> {
-  const all: Pick<ShownHostKey, "file" | "known">[] = [];
+export async function hostKeyCheck({
+  files,
+  names,
+  port,
+  orWithoutPort = false,
+}: HostKeyLookup): Promise<HostKeyCheck> {
+  const read: { file: string; text: string }[] = [];
   const flaws: string[] = [];
   for (const file of files.map(expandHome))
     await readFile(file, "utf8").then(
-      (text) => all.push({ file, known: findKnownKeys(text, names, port) }),
+      (text) => read.push({ file, text }),
       (cause: unknown) => flaws.push(`${file} cannot be read (${errorCode(cause)})`),
     );
+  const all = (orWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((at) =>
+    read.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, at) })),
+  );
   const deciding = all.find(({ known }) => known.types.length > 0) ?? all[0];
   if (deciding === undefined)
     throw new Refusal("known-hosts", `ssh.knownHosts: ${flaws[0] ?? ""}; host keys are always verified`);
   let refused: ReturnType<HostKeyCheck["refused"]>;
   return {
     file: deciding.file,
+    keys: deciding.known.keys,
     algorithms: deciding.known.types.flatMap((type) => algorithmsOf[type] ?? []),
     types: deciding.known.types,
     accepts(key) {

@@ -19,6 +19,7 @@ export type HostKeyVerdict = "match" | "unknown" | "mismatch" | "revoked";
 export interface KnownKeys {
   /** Key types (`ssh-ed25519`, `ssh-rsa`, …) there are keys of, in the file's order; empty = unknown host. */
   readonly types: string[];
+  readonly keys: Buffer[];
   /** 1-based lines of those keys. */
   readonly lines: number[];
   /** The host is only vouched for by a certificate authority, which is not supported. */
@@ -45,6 +46,7 @@ export function findKnownKeys(text: string, names: readonly string[], port: numb
   const all = keys.flat();
   return {
     types: [...new Set(all.map((entry) => entry.type))],
+    keys: [...new Set(all)].map((entry) => entry.key),
     lines: [...new Set(all.map((entry) => entry.line))].sort((a, b) => a - b),
     onlyAuthority: all.length === 0 && wanted.some((name) => authorities.some((hosts) => matchesHost(hosts, name))),
     ownerOf(key) {

@@ -1,6 +1,7 @@
 /** How we log in: with a private key, an agent, or both. */
 import { existsSync } from "node:fs";
 import { access, readFile, stat } from "node:fs/promises";
+import { resolve } from "node:path";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
 import { firstOfList } from "../../text/quote.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
@@ -65,8 +66,8 @@ export async function loadIdentity(settings: KeyChoice, passphrase: string | und
 
 /** A key that cannot be used is passed over, as ssh does: the agent may hold it. */
 async function loadAsSsh(choice: KeyChoice, ofSsh: KeysOfSsh, passphrase: string | undefined): Promise<SshIdentity> {
-  const own = choice.privateKeyPath === undefined ? [] : [expandHome(choice.privateKeyPath)];
-  const files = [...new Set([...own, ...ofSsh.files.map(expandHome).filter((file) => existsSync(file))])];
+  const own = choice.privateKeyPath === undefined ? [] : [resolve(expandHome(choice.privateKeyPath))];
+  const files = [...new Set([...own, ...ofSsh.files.filter((file) => existsSync(file))])];
   const loaded: SshIdentity[] = [];
   const passedOver: string[] = [];
   for (const file of files)

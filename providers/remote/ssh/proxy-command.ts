@@ -2,13 +2,14 @@
 import { spawn } from "node:child_process";
 import { Duplex } from "node:stream";
 import { escapeControls, lastLines } from "../../text/quote.ts";
-import { signalGroup } from "../machine/local-host.ts";
-import { environmentForSsh } from "./client-config.ts";
+import { administratorsEnvironment, signalGroup } from "../machine/local-host.ts";
 
 /** The command's input and output; it is ended with them. Its text is in no error: it may hold a password. */
 export function startProxyCommand(command: string): Duplex {
+  const { SHELL = "" } = process.env;
+  const shell = /sh$/.test(SHELL) ? SHELL : "/bin/sh";
   // in a group of its own, Ctrl-C does not cut the step that is being finished
-  const child = spawn("/bin/sh", ["-c", `exec ${command}`], { env: environmentForSsh(), detached: true });
+  const child = spawn(shell, ["-c", `exec ${command}`], { env: administratorsEnvironment(), detached: true });
   const stream = new Duplex({
     read: () => child.stdout.resume(),
     // a broken pipe is told by the command's end

@@ -3,8 +3,10 @@
  * ones, then ssh's configuration if `ssh.config` is set, then our defaults.
  */
 import { homedir, hostname } from "node:os";
+import { dirname, resolve } from "node:path";
 import { escapeControls, quote } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
+import { expandHome } from "../machine/home.ts";
 import { bastionOfProxyCommand, readJumpHost } from "./arguments.ts";
 import { ClientConfig, type ClientOptions, ignoredOptions, isAnyFollowed } from "./client-config.ts";
 import type { HostKeyLookup } from "./host-key.ts";
@@ -69,16 +71,28 @@ export class SshRoutes {
     const settings = sshSettingsFor(this.#settings, logIn);
     const { sshAddress } = logIn;
     const word = sshAddress ?? name;
-    const ofWord = await this.#about(word, settings.user);
-    const showsWay = ["hostname", "proxyjump", "proxycommand"].some((option) => ofWord.has(option));
-    const ofAddress = showsWay || sshAddress !== undefined ? noOptions : await this.#about(address, settings.user);
-    const options = new Map([...ofAddress, ...ofWord]);
+    const options = await (sshAddress === undefined
+      ? this.#aboutBoth(name, address, settings.user)
+      : this.#about(sshAddress, settings.user));
     const bastions = logIn.bastion === false ? [] : settings.bastion && [settings.bastion];
     return this.#hop({ name, word, address: sshAddress ?? address, settings, options, bastions, depth: 0 });
   }
 
   async #about(host: string, user: string | undefined): Promise<ClientOptions> {
     return (await this.#config?.about(host, user)) ?? noOptions;
+  }
+
+  /** Where the name shows no way, the address fills in what is not said of this name in particular. */
+  async #aboutBoth(name: string, address: string, user: string | undefined): Promise<ClientOptions> {
+    const ofName = await this.#about(name, user);
+    if (["hostname", "proxyjump", "proxycommand"].some((option) => ofName.has(option))) return ofName;
+    const ofAddress = await this.#about(address, user);
+    const ofAnyHost = await this.#about("any-host.invalid", user).catch(() => noOptions);
+    const isParticular = (option: string): boolean => ofName.get(option)?.join() !== ofAnyHost.get(option)?.join();
+    return new Map([
+      ...[...ofName].filter(([option]) => isParticular(option)),
+      ...[...ofAddress].filter(([option]) => !isParticular(option)),
+    ]);
   }
 
   async #hop(question: HopQuestion): Promise<SshRoute> {
@@ -99,9 +113,10 @@ export class SshRoutes {
       user,
       address,
       port,
-      keys: { privateKeyPath, agent, ...(defaults && { ofSsh: keysInOptions(options, defaults, tokens) }) },
+      keys: { privateKeyPath, agent, ...(defaults && { ofSsh: keysInOptions(options, defaults, tokens, settings) }) },
       hostKey: {
         files: knownHosts === undefined ? knownHostsInOptions(options, defaults) : [knownHosts],
+        ...(defaults && { orWithoutPort: true }),
         // ssh looks an alias up without the port
         ...(alias === undefined ? { names: [...new Set([name, address])], port } : { names: [alias], port: 22 }),
       },
@@ -158,13 +173,21 @@ function bastionsInOptions(options: ClientOptions, tokens: PercentTokens): Basti
     });
 }
 
-function keysInOptions(options: ClientOptions, defaults: ClientOptions, tokens: PercentTokens): KeyChoice["ofSsh"] {
+function keysInOptions(
+  options: ClientOptions,
+  defaults: ClientOptions,
+  tokens: PercentTokens,
+  { config }: SshSettings,
+): KeyChoice["ofSsh"] {
   const [agent = "SSH_AUTH_SOCK"] = options.get("identityagent") ?? [];
   const variable = /^(?:\$\w+|SSH_AUTH_SOCK)$/.test(agent) ? agent.replace("$", "") : undefined;
   const socket = variable === undefined ? expandPathTokens(agent, tokens) : process.env[variable];
   const files = options.get("identityfile") ?? defaults.get("identityfile") ?? [];
+  // a file for `ssh -F` is mostly used from its own folder
+  const folders = typeof config === "string" ? [".", dirname(expandHome(config))] : ["."];
+  const paths = files.map((file) => expandHome(expandPathTokens(file, tokens)));
   return {
-    files: files.map((file) => expandPathTokens(file, tokens)),
+    files: [...new Set(paths.flatMap((path) => folders.map((folder) => resolve(folder, path))))],
     socket: socket === "none" || socket === "" ? undefined : socket,
     onlyFiles: options.has("identitiesonly"),
   };

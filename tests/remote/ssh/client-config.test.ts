@@ -67,6 +67,37 @@ it("what it says of the address counts where the name shows no way; another file
   assert.equal(await wayOf({ ...followed, config: "./ssh.cfg" }), "ops@192.168.55.8:22 jump");
 });
 
+it("what it says of every host overrides neither the name nor the address", async () => {
+  const particular = "Host m0 jump\n Port 22\n ProxyJump none\nHost 192.168.55.*\n User ops\n";
+  putInHome({ ".ssh/config": `${particular}Host *\n User me\n Port 2222\n ProxyJump jump\n` });
+  assert.equal(await wayOf(followed), "ops@192.168.55.8:22 directly");
+});
+
+it("a host key without a port counts, unless there is one with it", async () => {
+  configure();
+  const withoutPort = `127.0.0.1 ${sshd.hostKey("ed25519")}\n`;
+  putInHome({ ".ssh/known_hosts": withoutPort });
+  assert.equal(await logIn(), 1);
+  putInHome({ ".ssh/known_hosts": `${withoutPort}[127.0.0.1]:${sshd.port} ${bastion.hostKey("ed25519")}\n` });
+  await assert.rejects(logIn(), /its host key is/);
+});
+
+it("at most five ProxyCommands begin at a time, so that a bastion drops none", async (context) => {
+  putInHome({ proxy: "echo + >>log; sleep 0.3; echo - >>log" });
+  configure("ProxyCommand sh proxy");
+  const connections = new Connections(followed);
+  context.after(() => connections.close());
+  const hosts = Array.from({ length: 15 }, (_, n) => connections.host({ name: `m${n}`, address: "127.0.0.2" }));
+  await Promise.allSettled(hosts.map((host) => host.ask(":", { what: "asking", deadline: 60 })));
+  let running = 0;
+  const counts = readFileSync("log", "utf8")
+    .trim()
+    .split("\n")
+    .map((sign) => (running += Number(`${sign}1`)));
+  assert.equal(counts.length, 30);
+  assert.ok(Math.max(...counts) <= 5, counts.join());
+});
+
 it("ssh's defaults are not taken for settings, but the local user is where it is named", async () => {
   putInHome({ ".ssh/config": `Include ${resolve("more")}`, more: `Host m1\n User ${testUser}\n` });
   const config = new ClientConfig(true);

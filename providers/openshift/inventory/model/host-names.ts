@@ -22,8 +22,7 @@ export function namesOfHost(
   const isHost = addressMatcher(host);
   for (const [name, each] of resolved.hosts) {
     if (isHost(name)) exact.push(name);
-    const address = variableText(each, "ansible_host", "ansible_ssh_host");
-    if (address === undefined || !isHost(pythonString(address))) continue;
+    if (!addressTexts(each).some((address) => isHost(pythonString(address)))) continue;
     const declaration = hosts.findLast(
       (entry) =>
         entry.name === name && (entry.variables.has("ansible_host") || entry.variables.has("ansible_ssh_host")),
@@ -57,11 +56,14 @@ export function namesOfHost(
 export const ansibleHostIn = (variables: Variables): string =>
   pythonString((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
 
-/** Names whose `ansible_host` is a template, which only Ansible can resolve. */
+/** Names whose `ansible_host` is a template or encrypted, which only Ansible can resolve. */
 export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
   [...hosts].flatMap(([name, host]) =>
-    /\{[{%]/.test(variableText(host, "ansible_host", "ansible_ssh_host") ?? "") ? [name] : [],
+    addressTexts(host).some((address) => /\{[{%]|^!vault/.test(address)) ? [name] : [],
   );
+
+const addressTexts = (host: ResolvedHost): string[] =>
+  ["ansible_host", "ansible_ssh_host"].flatMap((key) => variableOf(host, key)?.text ?? []);
 
 const variableText = (host: ResolvedHost, key: string, formerly: string): string | undefined =>
   (variableOf(host, key) ?? variableOf(host, formerly))?.text;

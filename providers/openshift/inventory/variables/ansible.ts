@@ -9,17 +9,24 @@ import { sealedValue, usedVariables } from "./values.ts";
 
 /**
  * No script of the inventory is run, and no password is asked for. Ansible's log is off: it would get the answer, with
- * the vault's secrets.
- * @param environment words of the form `NAME=value`
+ * the vault's secrets. Its input is `environmentAsInput`.
  */
-export const ansibleVariablesScript = (path: string, environment: readonly string[], folder: string): string =>
-  scriptInParts(`command -v ansible-inventory >/dev/null 2>&1 || exit 0
+export const ansibleVariablesScript = (path: string, folder: string): string =>
+  scriptInParts(`eval "$(cat)" 2>/dev/null
+command -v ansible-inventory >/dev/null 2>&1 || exit 0
 dir=$(mktemp -d) || exit 1
 ${atScriptEnd('rm -rf -- "$dir"')}
 export LC_ALL=C.UTF-8 ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
 export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_EXPORT=false
-list() { ${sh`cd -- ${folder} && env ${environment} timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
+list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
+
+/** A script that prints the vault's password may need any variable; as input, none is in the list of processes. */
+export const environmentAsInput = (environment: Readonly<Record<string, string | undefined>>): string =>
+  Object.entries(environment)
+    .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name))
+    .map(([name, value = ""]) => sh`command export ${`${name}=${value}`}\n`)
+    .join("");
 
 const listSchema = z.object({
   _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }),

@@ -16,5 +16,5 @@ export const unreadVariableNotes = ({ unread }: VariablesBeside): string[] =>
   unread.length === 0
     ? []
     : [
-        `the variables in ${firstOfList(unread, 4)} were not read: if an address or a log-in stands there, make \`ansible-inventory --list\` work without a question (a vault needs ANSIBLE_VAULT_PASSWORD_FILE)`,
+        `the variables in ${firstOfList(unread, 4)} were not read: if an address or a log-in stands there, make \`ansible-inventory --list\` work in the project's folder without a question (for a vault, by ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE)`,
       ];

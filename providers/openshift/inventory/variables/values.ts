@@ -35,7 +35,10 @@ export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): 
   new Map(
     [...all]
       .filter(([name]) => usedVariableNames.has(name))
-      .map(([name, value]) => [name, passwordVariables.includes(name) ? sealedValue : value]),
+      .map(([name, value]) => [
+        name,
+        passwordVariables.includes(name) && valueAsText(value) !== "" ? sealedValue : value,
+      ]),
   );
 
 /** A value without its quotes and escapes, empty for null; undefined where it is encrypted. */

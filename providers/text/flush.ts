@@ -1,5 +1,5 @@
 /**
- * `flush PATH…` brings these files and folders to disk, and nothing else. `sync PATH` will not do: on RHEL 7 it flushes
+ * `flush PATH…` brings these files and folders to disk, and nothing else. On RHEL 7 `sync PATH` flushes
  * every file system, which takes minutes on a busy host. dd writes nothing and calls fsync on its output, which is
  * opened for reading so that it may be a folder. Where that fails, everything is flushed.
  */

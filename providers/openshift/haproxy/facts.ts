@@ -40,7 +40,7 @@ export interface BalancerFacts {
   readonly socket: string;
   /** `level admin` is on its line. */
   readonly admin: boolean;
-  /** `host:port` where the API answers through it, if that was found elsewhere than at its address and the usual port. */
+  /** `host:port` where the API answers through it, if not at its own address and the usual port. */
   readonly api?: string;
   readonly listening: boolean;
   readonly through: Readiness;

@@ -1,6 +1,6 @@
 /**
- * How a host is reached: where, as whom, with which keys and through what. Its own settings count first, then the common
- * ones, then ssh's configuration if `ssh.config` is set, then our defaults.
+ * How a host is reached: where, as whom, with which keys and through what. Its own settings count first, then the
+ * common ones, then ssh's configuration if `ssh.config` is set, then our defaults.
  */
 import { homedir, hostname } from "node:os";
 import { dirname, resolve } from "node:path";

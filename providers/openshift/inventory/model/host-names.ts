@@ -7,8 +7,8 @@ import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve
 
 /**
  * The names under which the inventory lists the host: its own name or address, or an alias whose `ansible_host` (on
- * whatever line, of a group, or in `host_vars`) is one of them; a template (`{{ … }}`) is none. Ansible keeps one host
- * per name, so its lines are all of this name.
+ * whatever line, of a group, or in `host_vars`) is one of them; a template (`{{ … }}`) is none. Ansible keeps one
+ * host per name, so its lines are all of this name.
  * @throws Refusal when two names share the address but not the port, or one place (a range, a group) gives it to
  *   several: they are several machines behind one address.
  */

@@ -30,11 +30,9 @@ const hostName = z.string().refine(isHostName, { error: "expected a host name as
 const address = z.string().refine(isAddress, { error: "expected an IP address or a host name" });
 
 /** An alias of ssh's configuration may have capitals and underscores. */
-const addressOrAlias = z
-  .string()
-  .refine((text) => isAddress(text) || /^[A-Za-z_][\w.-]*$/.test(text), {
-    error: "expected an IP address or a host name",
-  });
+const addressOrAlias = z.string().refine((text) => isAddress(text) || /^[A-Za-z_][\w.-]*$/.test(text), {
+  error: "expected an IP address or a host name",
+});
 
 const absolute = z.string().regex(/^\/[^\0\n]*$/, { error: "expected an absolute path" });
 

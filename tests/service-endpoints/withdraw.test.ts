@@ -1,11 +1,12 @@
-/** Through whom an API's address is taken out of the `kubernetes` service: etcd may run elsewhere than the APIs. */
+/** How an API's address is taken out of the `kubernetes` service, and through whom: etcd may run elsewhere. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Change } from "../../providers/change/world.ts";
-import { withdrawEndpoint } from "../../providers/service-endpoints/apply.ts";
+import { endpointScript, withdrawEndpoint } from "../../providers/service-endpoints/apply.ts";
 import { master, removalPlanOf } from "../change/world.ts";
+import { PlayedHost, shells } from "../openshift/played-host.ts";
 
 const [m0, m1, m2, m3] = [0, 1, 2, 3].map(master) as [string, string, string, string];
 const { change } = removalPlanOf(4, [3]);
@@ -60,3 +61,34 @@ describe("an API's address goes out of the kubernetes service", () => {
     assert.deepEqual(said, [`pods may be sent to the API of ${m0} for up to 25 s after its end: it is away`]);
   });
 });
+
+const [own, other, third] = ["192.0.2.1", "192.0.2.10", "192.0.2.11"];
+const three = [other, third, own];
+/** The service's addresses at each look, the exit status of each patch, the places patched, and the script's status. */
+const races: [string, string[][], number[], number[], number][] = [
+  ["it is still there", [three], [0], [2], 0],
+  ["it is gone before the look", [[other, third]], [], [], 0],
+  ["it goes between the look and the patch", [three, [other, third]], [1], [2], 0],
+  ["another goes between the look and the patch", [three, [other, own]], [1, 0], [2, 1], 0],
+  ["every patch is refused", [three, three], [1, 1], [2, 2], 1],
+  ["it is the last one", [[own]], [], [], 1],
+];
+
+for (const shell of shells)
+  describe(`the other APIs change the service at the same time (${shell})`, () => {
+    for (const [what, looks, patches, places, code] of races)
+      it(what, async (context) => {
+        const host = new PlayedHost();
+        context.after(() => host.remove());
+        host.file("looks", looks.map((addresses) => `${addresses.join(" ")}\n`).join(""));
+        host.file("patches", patches.map((status) => `${status}\n`).join(""));
+        host.fake(
+          "oc",
+          `next() { head -n 1 "$HERE/$1"; sed -i 1d "$HERE/$1"; }
+case $* in *" get "*) next looks | tr ' ' '\\n' ;; *) echo "$*" >>"$HERE/told"; exit "$(next patches)" ;; esac`,
+        );
+        const answer = await host.run(endpointScript(own), shell);
+        const patched = [...host.read("told").matchAll(/"remove","path":"\/subsets\/0\/addresses\/(\d+)"/g)];
+        assert.deepEqual([patched.map(([, place]) => Number(place)), answer.code], [places, code], answer.stderr);
+      });
+  });

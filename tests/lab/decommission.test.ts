@@ -22,6 +22,7 @@ import type { RecordEntry } from "../../providers/remote/record/entries.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
 import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
+import { endpointScript } from "../../providers/service-endpoints/apply.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { nextYearTests } from "./next-year.ts";
@@ -138,6 +139,28 @@ async function pieces(host: string, answers: number): Promise<number[]> {
 
 test("a short answer leaves the lab's API in one piece, as it leaves 3.11's: its end cuts none", async () => {
   assert.deepEqual(await pieces("192.168.55.8", 50), Array<number>(50).fill(1));
+});
+
+test("the address of an API that keeps its lease is patched out of the kubernetes service, and comes back", async () => {
+  const address = "192.168.55.22";
+  const service = "/api/v1/namespaces/default/endpoints?fieldSelector=metadata.name=kubernetes";
+  let version = "";
+  const isListed = async (): Promise<string | undefined> => {
+    const { output } = await runScriptOn("master-0", `oc get --raw '${service}'`);
+    version = /"resourceVersion":"(\d+)"/.exec(output)?.[1] ?? "";
+    return output.includes(`"${address}"`) ? undefined : output;
+  };
+  await eventually("it is listed", 120, isListed);
+  await eventually("the service was without it", 120, async () => {
+    const withdrawn = await runScriptOn("master-0", endpointScript(address));
+    if (withdrawn.code !== 0) return withdrawn.output;
+    // its API may put it back at any moment, so every state since is read
+    const since = `oc get --raw '${service}&watch=1&timeoutSeconds=1&resourceVersion=${version}'`;
+    const { output } = await runScriptOn("master-0", since);
+    const states = output.split("\n").filter((line) => line.includes('"addresses"'));
+    return states.some((state) => !state.includes(`"${address}"`)) ? undefined : output;
+  });
+  await eventually("it is listed again", 120, isListed);
 });
 
 test("the first up adopts the cluster and touches nothing but the backups", async () => {

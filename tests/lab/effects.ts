@@ -10,7 +10,7 @@ const commandsLog = "/run/commands-of-the-test";
 
 /**
  * Each program that can change a host or the cluster gets one in front of it that writes its words down. What is below
- * /usr/bin may be a mount; /usr/local/bin is looked at first.
+ * /usr/bin may be a mount; /usr/local/bin is looked at first. A line is one write: commands run side by side.
  */
 const recordCommandsScript = `: >${commandsLog}; chmod 666 ${commandsLog}
 [ ! -e /opt/recorded ] || exit 0
@@ -18,7 +18,7 @@ mkdir -p /opt/recorded
 for name in systemctl oc etcdctl master-restart; do
   there=$(command -v "$name") || continue
   case $there in /usr/local/*) cp -p "$there" /opt/recorded/; real=/opt/recorded/$name ;; *) real=$there there=/usr/local/bin/$name ;; esac
-  printf '#!/bin/sh\\n{ printf "%%s " %s "$@" | tr "\\\\n" " "; echo; } >>${commandsLog}\\nexec %s "$@"\\n' "$name" "$real" >"$there.new"
+  printf '#!/bin/sh\\nprintf "%%s\\\\n" "$(printf "%%s " %s "$@" | tr "\\\\n" " ")" >>${commandsLog}\\nexec %s "$@"\\n' "$name" "$real" >"$there.new"
   chmod 755 "$there.new"; mv "$there.new" "$there"
 done`;
 
@@ -39,6 +39,12 @@ const changesIn = (command: string): string[] =>
     const [, what] = pattern.exec(command.trim()) ?? [];
     return what === undefined ? [] : [`${program} ${what.replaceAll(".service", "")}`];
   });
+
+/**
+ * Changes that the cluster also makes by itself, each with the question that the step asks first. On a busy machine the
+ * answer may always be that it is so already.
+ */
+const unlessAlreadySo = new Map([["oc patch endpoints kubernetes", "jsonpath={range .subsets[0].addresses[*]}"]]);
 
 /** Without what explains them. */
 const commandsOf = (steps: readonly StepDocument[]): string[] =>
@@ -64,19 +70,23 @@ export class ObservedEffects {
   /** What was done and not planned, and what was planned and not done. */
   async against(plan: PlanDocument): Promise<string[]> {
     const steps = plan.parts.flatMap((part) => part.steps);
-    const done = new Set<string>();
+    const commands: string[] = [];
     const wrong: string[] = [];
     for (const [host, before] of this.#before) {
       const { output } = await runScriptOn(host, `cat ${commandsLog}`);
-      for (const line of output.split("\n").flatMap(changesIn)) done.add(line);
+      commands.push(...output.split("\n"));
       const hostSteps = steps.filter((step) => step.host.startsWith(`${host}.`));
       wrong.push(...fileDifferences(host, changedOn(before, await fingerprintOf(host)), hostSteps));
     }
-    const planned = new Set(commandsOf(steps).flatMap(changesIn));
+    const [done, planned] = [new Set(commands.flatMap(changesIn)), new Set(commandsOf(steps).flatMap(changesIn))];
+    const wasTried = (action: string): boolean => {
+      const question = unlessAlreadySo.get(action);
+      return done.has(action) || (question !== undefined && commands.some((line) => line.includes(question)));
+    };
     return [
       ...wrong,
       ...[...done].filter((action) => !planned.has(action)).map((action) => `not planned: ${action}`),
-      ...[...planned].filter((action) => !done.has(action)).map((action) => `not done: ${action}`),
+      ...[...planned].filter((action) => !wasTried(action)).map((action) => `not done: ${action}`),
     ];
   }
 }

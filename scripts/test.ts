@@ -24,7 +24,7 @@ function testsIn(folder?: "lab" | "grid"): string[] {
 
 /**
  * @param atOnce how many files at the same time; those that share the lab go one after the other
- * @param minutes that a file may take
+ * @param minutes after which a file is taken to hang: twice what it needs on a busy machine
  */
 async function testsPass(what: string, files: readonly string[], atOnce = 1, minutes = 25): Promise<boolean> {
   const started = Date.now();
@@ -80,7 +80,7 @@ await main(async () => {
     // the stories of the lab leave room for what only computes
     const [checked, onLab] = await Promise.all([
       runChecks(),
-      testsPass("tests on the lab", all ? testsIn("lab") : mainStory),
+      testsPass("tests on the lab", all ? testsIn("lab") : mainStory, 1, 45),
     ]);
     const grid = !all || (await testsPass("the grid of faults", testsIn("grid"), 1, 180));
     return checked && local && onLab && grid ? 0 : 1;

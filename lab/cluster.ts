@@ -13,7 +13,7 @@ export const sshAddress = (address: string, shape: readonly Shape[]): string =>
   shape.includes("two-networks") ? address.replace(/^.*\./, "10.99.0.") : address;
 
 const masterAddresses = [8, 12, 13, 21, 22, 23, 24];
-const etcdOnlyHosts: LabHosts = { "etcd-0": "192.168.55.41", "etcd-1": "192.168.55.42", "etcd-2": "192.168.55.43" };
+const etcdOnlyHosts: LabHosts = Object.fromEntries([0, 1, 2, 3].map((n) => [`etcd-${n}`, `192.168.55.${41 + n}`]));
 const otherHosts = { "lb-0": "192.168.55.5", "lb-1": "192.168.55.6", "node-0": "192.168.55.31" };
 
 /** Short host name → address; the first four masters are the vendor's own example. */
@@ -52,6 +52,8 @@ const filesIn = (folder: string): string[] =>
     .sort()
     .map((name) => `${folder}/${name}`);
 const podFiles = ["files/openshift", "files/pause.c", "pod-image.sh"];
+/** This file names the hosts that get keys. */
+const pkiFiles = ["pki.sh", "cluster.ts"];
 const openshiftSources = filesIn("openshift");
 const hostFiles = ["hosts.sh", "master-config.sh", ...filesIn("files")];
 
@@ -59,12 +61,20 @@ const hostFiles = ["hosts.sh", "master-config.sh", ...filesIn("files")];
 export const buildOutputs = {
   rootfs: cachedPath("rootfs", "rootfs.sh"),
   podImage: cachedPath("pod-image", "rootfs.sh", ...podFiles),
-  pki: cachedPath("pki", "pki.sh"),
+  pki: cachedPath("pki", ...pkiFiles),
   /** The lab's own program: what 3.11 does and upstream does not. */
   openshift: cachedPath("openshift", ...openshiftSources),
   /** What a cluster of this kind looks like when all is well, ready to be started again. */
   golden: (kind: string): string =>
-    cachedPath(`golden-${kind}`, "rootfs.sh", "pki.sh", "golden.ts", "pod-image.sh", ...hostFiles, ...openshiftSources),
+    cachedPath(
+      `golden-${kind}`,
+      "rootfs.sh",
+      ...pkiFiles,
+      "golden.ts",
+      "pod-image.sh",
+      ...hostFiles,
+      ...openshiftSources,
+    ),
 } as const;
 
 /** The name of the image that every host starts from; it carries the hash of what it was built from. */

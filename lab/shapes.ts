@@ -27,9 +27,9 @@ export const shapesIn = (text: string): Shape[] =>
     })
     .toSorted();
 
-/** The hosts that run etcd: every master, three hosts of its own, or two masters and another host. */
+/** The hosts that run etcd: every master, four hosts of its own, or two masters and another host. */
 export const etcdHostsFor = (masters: readonly string[], some: readonly Shape[]): string[] => {
-  if (some.includes("etcd-apart")) return ["etcd-0", "etcd-1", "etcd-2"];
+  if (some.includes("etcd-apart")) return ["etcd-0", "etcd-1", "etcd-2", "etcd-3"];
   return some.includes("etcd-mixed") ? [...masters.slice(0, 2), "etcd-2"] : [...masters];
 };
 

@@ -170,9 +170,9 @@ test("no load balancer, and a network of its own for SSH: DNS is left to a perso
   assert.match((await stack.up()).output, nothingToDo);
 });
 
-test("etcd on three hosts of its own: no member goes", onlyWithAll, async () => {
+test("etcd on four hosts of its own: no member goes", onlyWithAll, async () => {
   const { ran } = await retire("apart", ["etcd-apart"], { etcd: packaged });
-  assert.deepEqual(await membersOn("etcd-0"), ["etcd-0", "etcd-1", "etcd-2"]);
+  assert.deepEqual(await membersOn("etcd-0"), ["etcd-0", "etcd-1", "etcd-2", "etcd-3"]);
   assert.doesNotMatch(ran.output, /remove(?:s|d)? the (?:etcd )?member/i);
 });
 

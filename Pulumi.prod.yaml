@@ -12,7 +12,7 @@ config:
     port: 22
     # bastion: { host: bastion.example.com, user: ops }
 
-  # The names are those of the Ansible inventory.
+  # The names are those of the Ansible inventory. `etcd: false` in a line takes only that master's member out of etcd.
   openshift-masters:masters:
     master-0.example.com: { address: 192.168.55.8 }
     master-1.example.com: { address: 192.168.55.12 }

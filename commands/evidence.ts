@@ -3,6 +3,7 @@ import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import type { RecordedRun } from "../providers/remote/record/read.ts";
+import { whoLeaves } from "../providers/remote/record/show.ts";
 import { sha256Hex } from "../providers/text/sha256.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
 import { type JournalLines, linesOfRuns, proveRecord } from "./recorded-lines.ts";
@@ -27,7 +28,7 @@ export function evidenceOf(
   for (const run of runs.slice(0, runs.indexOf(chosen)).toReversed()) {
     // how one from the journals ended is not known
     const isOver = run.end?.result === "done" || run.fromJournals === true;
-    if (isOver || String(run.begin?.leaves) !== String(chosen.begin?.leaves)) break;
+    if (isOver || String(whoLeaves(run)) !== String(whoLeaves(chosen))) break;
     attempts.unshift(run);
   }
   const runLines = linesOfRuns(lines, attempts);

@@ -3,7 +3,14 @@ import { z } from "zod";
 import { filterKeys, mapValues } from "./collections.ts";
 import { canonicalAddress } from "./openshift/host/addresses.ts";
 import type { HostAddresses } from "./openshift/host/facts.ts";
-import { type ClusterHost, type ClusterHosts, type Role, addressesOf, asMasters } from "./openshift/host/roles.ts";
+import {
+  type ClusterHost,
+  type ClusterHosts,
+  type Role,
+  addressesOf,
+  asMasters,
+  withoutEtcdRole,
+} from "./openshift/host/roles.ts";
 import { Refusal } from "./text/refusal.ts";
 
 const label = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
@@ -64,6 +71,11 @@ export type LogInSettings = z.infer<z.ZodObject<typeof logInFields>>;
 
 const host = z.strictObject({ address, ...logInFields });
 
+const masterLine = host.extend({
+  // false: its member leaves etcd, and it stays a master; without the key again, that member is joined anew
+  etcd: z.boolean().optional(),
+});
+
 const haproxy = z.strictObject({
   kind: z.literal("haproxy").default("haproxy"),
   address,
@@ -120,7 +132,7 @@ export const settingsSchema = z.strictObject({
     bastion: bastion.optional(),
   }),
   masters: z
-    .record(hostName, host)
+    .record(hostName, masterLine)
     .refine((masters) => Object.keys(masters).length > 0, { error: "expected at least one master" }),
   loadBalancers: z.record(hostName, z.union([byCommand, haproxy])).default({}),
   nodes: z.record(hostName, host).default({}),
@@ -153,7 +165,7 @@ export const settingsSchema = z.strictObject({
     .prefault({}),
   etcd: z
     .strictObject({
-      // hosts with a member of etcd that are no masters; a master may be without a member then
+      // hosts with a member of etcd that are no masters, which may be without one then; one line fewer retires one
       hosts: z.record(hostName, host).default({}),
       // true: the run that removes a member renames its data to /var/lib/etcd/member.removed-<run>, so that no etcd
       // starts on it again. Nothing is ever deleted
@@ -175,10 +187,10 @@ export const settingsSchema = z.strictObject({
       z
         .string()
         .regex(
-          /^(below-three-masters|even-members|authority-lost|lone-server:[A-Za-z0-9_.:-]+|(host-gone|evict-bare-pods|local-data|lost-replicas|balancer-forgotten):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
+          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|balancer-forgotten):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
           {
             error:
-              "expected below-three-masters, even-members, authority-lost, host-gone:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, machine-changed:<name>, member-changed:<name> (both with :<id> behind it, if wanted), balancer-forgotten:<name> or lone-server:<pool>",
+              "expected below-three-masters, even-members, authority-lost, second-member, host-gone:<name>, member-down:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, machine-changed:<name>, member-changed:<name> (both with :<id> behind it, if wanted), balancer-forgotten:<name> or lone-server:<pool>",
           },
         ),
     )
@@ -243,7 +255,7 @@ export function configuredValue(text: string | undefined): unknown {
  */
 export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings {
   const set = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
-  const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set };
+  const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set, etcd: withoutEmptyHosts(set["etcd"]) };
   const result = settingsSchema.safeParse(given);
   const wrong = result.success
     ? [...duplicates(result.data), ...incomplete(result.data), ...otherAddress(result.data)]
@@ -255,6 +267,12 @@ export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings 
     );
   return result.data;
 }
+
+/** With its last line deleted, `hosts:` stands there without a value. */
+const withoutEmptyHosts = (etcd: unknown): unknown =>
+  typeof etcd === "object" && etcd !== null && "hosts" in etcd && (etcd.hosts === null || etcd.hosts === "")
+    ? { ...etcd, hosts: {} }
+    : etcd;
 
 type Issue = z.core.$ZodIssue;
 
@@ -348,12 +366,16 @@ const incomplete = ({ inventory: { host: elsewhere, ...inventory } }: Settings):
 export const haproxiesIn = ({ loadBalancers }: Pick<Settings, "loadBalancers">): Record<string, HaproxySettings> =>
   mapValues(loadBalancers, (entry) => (entry.kind === "haproxy" ? entry : undefined));
 
+/** Masters whose lines say `etcd: false`. */
+export const mastersWithoutEtcd = ({ masters }: Pick<Settings, "masters">): string[] =>
+  Object.keys(masters).filter((name) => masters[name]?.etcd === false);
+
 /** Every declared host with its roles. @param masters in place of those of the configuration */
 export function declaredHosts(
   settings: Settings,
   masters: HostAddresses = addressesOf(settings.masters),
 ): ClusterHosts {
-  const hosts: Record<string, ClusterHost> = { ...asMasters(masters) };
+  const hosts: Record<string, ClusterHost> = { ...withoutEtcdRole(asMasters(masters), mastersWithoutEtcd(settings)) };
   const declare = (role: Role, some: readonly (readonly [string, { readonly address: string }])[]): void => {
     for (const [name, { address }] of some) {
       const { roles, ...known } = hosts[name] ?? { address, roles: [] };

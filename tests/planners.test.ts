@@ -330,7 +330,7 @@ describe("a host that leaves does so in its roles", () => {
   const stepsIn = (plan: Planner, roles: readonly Role[]): string[] =>
     briefSteps(plan(world, { ...change, leaves: { [master(3)]: { address, roles } } }));
   const byRole: readonly [Role, ...string[]][] = [
-    ["master", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "StaticPods", "ServiceEndpoints"],
+    ["master", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "StaticPods", "MasterConfig", "ServiceEndpoints"],
     ["etcd", "EtcdMembership"],
     ["node", "NodeDrain", "NodeRemoval"],
   ];

@@ -378,12 +378,16 @@ describe("the refusal", () => {
 
   it("cuts a long value", () => {
     const [line = ""] = complaints(withKey("acknowledge", ["x".repeat(1000)]));
-    assert.ok(line.length < 400, line);
+    assert.ok(line.length < 500, line);
     assert.match(line, /…$/);
   });
 });
 
 describe("what is right", () => {
+  it("etcd.hosts whose last line was deleted", () => {
+    for (const hosts of [null, ""]) assert.deepEqual(checkSettings(withKey("etcd", { hosts })).etcd.hosts, {});
+  });
+
   it("the smallest configuration gets the defaults", () => {
     assert.deepEqual(checkSettings({ masters: { m: { address: "10.0.0.1" } }, inventory: { path: "./hosts" } }), {
       ssh: { become: false },

@@ -70,8 +70,8 @@ export function answerFor(
   const judged = judgeChange(world, change, before);
   const against = [...judged.refusals, ...judged.passing];
   const { acknowledge } = change.settings;
-  // a silent host may be alive, so `host-gone` is never suggested here
-  const risks = missingRisks(against).filter((risk) => !risk.startsWith("host-gone"));
+  // a silent host may be alive, and a member that is down is something to mend: neither risk is suggested here
+  const risks = missingRisks(against).filter((risk) => !/^(?:host-gone|member-down):/.test(risk));
   const accepted = {
     ...change,
     settings: { ...change.settings, acknowledge: [...acknowledge, ...risks] },

@@ -1,16 +1,12 @@
 /** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
-import type { PlanDocument, StepDocument } from "../../providers/pages/document.ts";
+import { type PlanDocument, type StepDocument, pointOfNoReturn } from "../../providers/pages/document.ts";
 import { roundDuration, shortNames } from "../../providers/pages/layout.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 /** @param command does exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
-  const { title, standing, parts, seconds, restoreFrom, made } = plan;
-  const about =
-    parts.length === 0
-      ? emptyMarkup
-      : html`<br />About
-          ${roundDuration(seconds)}${restoreFrom === undefined ? "" : `; from step ${restoreFrom} on, going back takes a restore`}.`;
+  const { title, standing, parts, seconds, made } = plan;
+  const about = parts.length === 0 ? emptyMarkup : html`<br />About ${roundDuration(seconds)}${pointOfNoReturn(plan)}.`;
   const body = html`<h1>${title}</h1>
     <p>${standing}${about}</p>
     <p>
@@ -70,7 +66,7 @@ function stepOf({ host, title, commands, notes, files }: StepDocument): Markup {
 
 /** The cluster before and after: each host a box. */
 function clusterDrawing({ cluster, title }: PlanDocument): Markup {
-  const { balancers, masters, etcd } = cluster;
+  const { balancers, masters, etcd, membersLeave = [], membersJoin = [] } = cluster;
   const all = [...balancers, ...masters.map(({ name }) => name), ...etcd];
   const short = new Map(shortNames(all).map((name, at) => [all[at], name]));
   const row = (label: string, items: readonly Markup[]): Markup =>
@@ -81,12 +77,18 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
         </ul>`;
   const box = (name: string, role: string): Markup => html`<li>${short.get(name) ?? name}<small>${role}</small></li>`;
   const above = balancers.map((name) => box(name, "load balancer"));
-  const below = etcd.map((name) => box(name, "etcd"));
+  const below = (isAfter: boolean): Markup[] =>
+    etcd.flatMap((name) =>
+      !membersLeave.includes(name) ? [box(name, "etcd")] : isAfter ? [] : [box(name, "etcd, leaves")],
+    );
   const masterBoxes = (isAfter: boolean): Markup[] =>
     masters
       .filter(({ leaves }) => !isAfter || !leaves)
       .map(({ name, leaves, etcd }) => {
-        const has = etcd === "none" ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
+        const isMember = isAfter
+          ? membersJoin.includes(name) || (etcd !== "none" && !membersLeave.includes(name))
+          : etcd !== "none";
+        const has = !isMember ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
         return html`<li class="${leaves ? "leaves" : "stays"}">
           ${short.get(name) ?? name}<small>${has}${leaves ? ", leaves" : ""}</small>
         </li>`;
@@ -94,9 +96,9 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
   const drawn = (when: string, isAfter: boolean): Markup =>
     html`<figure>
       <figcaption>${when}</figcaption>
-      ${row("Load balancers", above)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", below)}
+      ${row("Load balancers", above)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", below(isAfter))}
     </figure> `;
-  const changes = masters.some(({ leaves }) => leaves);
+  const changes = masters.some(({ leaves }) => leaves) || membersLeave.length + membersJoin.length > 0;
   return html`<div class="cluster" role="group" aria-label="${title}: the cluster">
     ${drawn("Today", false)}${changes ? drawn("Afterwards", true) : emptyMarkup}
   </div>`;

@@ -1,7 +1,7 @@
 /** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
 import { shortNames } from "../../providers/pages/layout.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
-import { whoRan } from "../../providers/remote/record/show.ts";
+import { whoLeaves, whoRan } from "../../providers/remote/record/show.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
 import type { RecordProof } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
@@ -32,7 +32,9 @@ const list = (names: readonly string[] = []): string => (names.length === 0 ? "n
 export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidence): string {
   const last = runs[runs.length - 1] ?? runs[0];
   const leaves = last.begin?.leaves ?? [];
-  const title = leaves.length === 0 ? `Run ${last.run}` : `Retirement of ${leaves.join(", ")}`;
+  const members = (last.begin?.members ?? []).map((name) => `the etcd member of ${name}`);
+  const title =
+    whoLeaves(last).length === 0 ? `Run ${last.run}` : `Retirement of ${[...leaves, ...members].join(", ")}`;
   const proofLines = proof.lines.map((line) => html`${line}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}

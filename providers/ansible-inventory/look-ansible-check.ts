@@ -19,6 +19,7 @@ import { encodeLike, originalBytes } from "../remote/host/files.ts";
 import type { ScriptRunner } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
 import { messageOf } from "../text/refusal.ts";
+import { leavingIdentities } from "./leaving.ts";
 import { missingMasters, planInventoryReturn } from "./plan-return.ts";
 import { namesOfLeaving, planInventory } from "./plan.ts";
 
@@ -35,8 +36,13 @@ export async function askAnsibleOn(machine: ScriptRunner, world: World, change: 
   try {
     const out = planInventory(world, change).flatMap(editsOfStep);
     if (out.length > 0) {
-      const names = namesOfLeaving(inventory, change);
-      return { ansible: await compareInAnsible(machine, inventory, out, { names, back: false }) };
+      const hosts = leavingIdentities(change);
+      const names = namesOfLeaving(inventory, hosts);
+      const onlyEtcd = namesOfLeaving(
+        inventory,
+        hosts.filter((host) => host.onlyEtcd),
+      );
+      return { ansible: await compareInAnsible(machine, inventory, out, { names, onlyEtcd, back: false }) };
     }
     const edits = planInventoryReturn(world, change).flatMap(editsOfStep);
     if (edits.length === 0) return {};

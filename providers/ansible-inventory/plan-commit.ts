@@ -2,18 +2,18 @@
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { fileFromBytes } from "../openshift/host/facts.ts";
-import { identityOf } from "../openshift/host/identity.ts";
 import { asMasters } from "../openshift/host/roles.ts";
-import type { FirstOfGroup } from "../openshift/inventory/edit.ts";
+import type { FirstOfGroup, LeavingIdentity } from "../openshift/inventory/edit.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
   editableFiles,
   inventoryFiles,
 } from "../openshift/inventory/facts.ts";
-import { namesInInventory } from "../openshift/inventory/files.ts";
+import { type Inventories, hostsInGroupOrder, namesInInventory } from "../openshift/inventory/files.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
+import { leavingIdentities } from "./leaving.ts";
 
 /** Uncommitted changes that we made: path → the hosts that they are about. */
 export type OwnChanges = ReadonlyMap<string, readonly string[]>;
@@ -45,24 +45,31 @@ export const ownChangesAmong = (
       .map(({ path }) => [path, hosts]),
   );
 
+/** The change with all that ever left among those that leave. */
+export const withEarlierLeaving = (change: Change): Change => ({
+  ...change,
+  leaves: { ...change.membersOut, ...asMasters(change.retired ?? {}), ...change.leaves },
+});
+
+const isListed = (all: Inventories, host: LeavingIdentity): boolean =>
+  host.onlyEtcd ? hostsInGroupOrder(all, "etcd", [host]).length > 0 : namesInInventory(all, host).size > 0;
+
 /** The files that differ from the commit only by the removal of retired hosts. */
 export function ownRemovals(inventory: InventoryFacts, change: Change, firsts: readonly FirstOfGroup[]): OwnChanges {
   if (!hasUncommittedFiles(inventory, change)) return noOwnChanges;
   const before = committedTexts(inventory);
-  const all = { ...asMasters(change.retired ?? {}), ...change.leaves };
-  const known = { ...change, leaves: all };
   const ownChanges = unlessRefused(() => {
     const [then, now] = [before.read(), inventory.texts.read()];
-    const gone = Object.keys(all).filter((name) => {
-      const host = identityOf(name, known);
-      return namesInInventory(then, host).size > 0 && namesInInventory(now, host).size === 0;
-    });
-    if (gone.length === 0) return noOwnChanges;
-    const { edits } = before.edited(
-      gone.map((name) => identityOf(name, known)),
-      firsts,
+    const gone = leavingIdentities(withEarlierLeaving(change)).filter(
+      (host) => isListed(then, host) && !isListed(now, host),
     );
-    return ownChangesAmong(inventory, new Map(edits.map(({ path, text }) => [path, text])), gone);
+    if (gone.length === 0) return noOwnChanges;
+    const { edits } = before.edited(gone, firsts);
+    return ownChangesAmong(
+      inventory,
+      new Map(edits.map(({ path, text }) => [path, text])),
+      gone.map(({ name }) => name),
+    );
   });
   return ownChanges ?? noOwnChanges;
 }

@@ -1,10 +1,9 @@
 /** Plans to put working, declared masters back into the inventory, with their lines from the newest kept copy. */
-import { canHaveEtcd } from "../change/host-names.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, type KnownHosts, identityOf } from "../openshift/host/identity.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { hasRole, stayingMasters } from "../openshift/host/roles.ts";
 import { type FirstOfGroup, restoreNames } from "../openshift/inventory/edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
 import {
@@ -30,17 +29,24 @@ import {
 } from "./plan-commit.ts";
 import { authorityHolders, inventoryEditStep } from "./plan.ts";
 
-/** Masters of a change that stay and are not in `[masters]`; nobody where the inventory is not understood. */
+/** Staying masters that `[masters]` lacks, and joining ones that `[etcd]` does; none if it is not understood. */
 export const missingMasters = (inventory: InventoryFacts, change: KnownHosts): string[] =>
   unlessRefused(() => mastersNotListed(inventory.texts, change)) ?? [];
 
 /** @throws Refusal */
 function mastersNotListed(texts: InventoryTexts, change: KnownHosts): string[] {
-  const masters = stayingMasters(change);
-  const hosts = masters.map((name) => identityOf(name, change));
-  const listed = hostsInGroupOrder(texts.read(), "masters", hosts);
-  return masters.filter((name) => !listed.includes(name));
+  const lacking = (group: string, names: readonly string[]): string[] => {
+    const listed = hostsInGroupOrder(
+      texts.read(),
+      group,
+      names.map((name) => identityOf(name, change)),
+    );
+    return names.filter((name) => !listed.includes(name));
+  };
+  return [...new Set([...lacking("masters", stayingMasters(change)), ...lacking("etcd", change.joins ?? [])])];
 }
+
+const groupOfReturn = (name: string, { joins = [] }: Change): string => (joins.includes(name) ? "[etcd]" : "[masters]");
 
 /** A file with a host put back. */
 interface RestoredFile {
@@ -127,11 +133,11 @@ function restoreMasters(
         now = withRestoredFiles(now, made);
       } else
         notes.push(
-          `${name} works and is not in [masters] of the inventory, and no kept copy has it: put it there by hand`,
+          `${name} works and is not in ${groupOfReturn(name, change)} of the inventory, and no kept copy has it: put it there by hand`,
         );
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      notes.push(`${name} works and is not in [masters] of the inventory: ${error.message}`);
+      notes.push(`${name} works and is not in ${groupOfReturn(name, change)} of the inventory: ${error.message}`);
     }
   const files = hosts.length === 0 ? [] : mastersLast(now.edited([], order).after, hosts, change);
   const changed = files.filter(({ path }) => from.has(path));
@@ -146,9 +152,9 @@ function mastersLast(all: Inventories, hosts: readonly string[], change: Change)
   return all.files.toSorted((a, b) => Number(isLast(a)) - Number(isLast(b)));
 }
 
-function isWorkingMaster(world: World, name: string): boolean {
+function isWorkingMaster(world: World, name: string, { stays }: Change): boolean {
   const facts = world.hosts[name];
-  return isReachable(facts) && facts.readiness.ready && (!canHaveEtcd(facts) || facts.etcd?.healthy === true);
+  return isReachable(facts) && facts.readiness.ready && (!hasRole(stays, name, "etcd") || facts.etcd?.healthy === true);
 }
 
 const puttingBack = (hosts: readonly string[]): string =>
@@ -172,7 +178,7 @@ function ownReturns(inventory: InventoryFacts, change: Change, order: readonly F
 function returnPlan(world: World, change: Change): { steps: Step[]; notes: readonly string[] } {
   const { inventory, ansible } = world;
   if (!isReachable(inventory)) return { steps: [], notes: [] };
-  const missing = missingMasters(inventory, change).filter((name) => isWorkingMaster(world, name));
+  const missing = missingMasters(inventory, change).filter((name) => isWorkingMaster(world, name, change));
   const order = missing.length === 0 && !hasUncommittedFiles(inventory, change) ? [] : authorityHolders(world, change);
   const { hosts, texts, from, notes } = restoreMasters(inventory.texts, missing, change, order);
   const edits = [...texts].flatMap(([path, text]) => {
@@ -186,7 +192,13 @@ function returnPlan(world: World, change: Change): { steps: Step[]; notes: reado
       ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
       : uncommittedRefusal(inventory, edits, ownChanges, change)?.message;
   if (flaw !== undefined && edits.length > 0)
-    return { steps: [], notes: [...notes, `${hosts.join(", ")}, not in [masters] of the inventory: ${flaw}`] };
+    return {
+      steps: [],
+      notes: [
+        ...notes,
+        `${hosts.join(", ")}, not in ${groupOfReturn(hosts[0] ?? "", change)} of the inventory: ${flaw}`,
+      ],
+    };
   const commits = commitSteps(
     inventory,
     { edits, ownChanges, hosts },

@@ -6,7 +6,8 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { addressMatcher } from "../openshift/host/addresses.ts";
 import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
-import { identityOf } from "../openshift/host/identity.ts";
+import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
+import { hasRole } from "../openshift/host/roles.ts";
 import type { EditedInventories, FileEdit, FirstOfGroup } from "../openshift/inventory/edit.ts";
 import {
   type InventoryFacts,
@@ -22,7 +23,8 @@ import { ansibleHostIn } from "../openshift/inventory/model/host-names.ts";
 import { nothingBeside } from "../openshift/inventory/model/inventory.ts";
 import { editFolder } from "../openshift/inventory/strays.ts";
 import { Refusal, Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
-import { type OwnChanges, commitSteps, ownRemovals, uncommittedRefusal } from "./plan-commit.ts";
+import { leavingIdentities, leavingWholly, takingOut } from "./leaving.ts";
+import { type OwnChanges, commitSteps, ownRemovals, uncommittedRefusal, withEarlierLeaving } from "./plan-commit.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -40,7 +42,7 @@ declare module "../change/step.ts" {
   }
 }
 
-/** The retired hosts leave every group of the inventory; the holders of the authorities are first in theirs. */
+/** Masters leave every group of the inventory, members `[etcd]`; the holders of the authorities are first in theirs. */
 export const planInventory: Planner = (world, change) => {
   if (nobodyEverLeft(change)) return [];
   const { inventory } = world;
@@ -59,7 +61,11 @@ export const planInventory: Planner = (world, change) => {
     const flaw = editRefusal(inventory, { edits, ownChanges }, world, change);
     if (flaw !== undefined) throw flaw;
     const changes = { edits, ownChanges, hosts: Object.keys(change.leaves) };
-    const commits = commitSteps(inventory, changes, { what: "retired", doing: takingOut }, change);
+    const doing = (names: readonly string[]): string =>
+      takingOut(leavingIdentities(withEarlierLeaving(change)).filter(({ name }) => names.includes(name)));
+    const named = [...(edits.length > 0 ? changes.hosts : []), ...[...ownChanges.values()].flat()];
+    const what = named.every((name) => hasRole(change.stays, name, "master")) ? "out of etcd" : "retired";
+    const commits = commitSteps(inventory, changes, { what, doing }, change);
     return [...moveSteps(first, change), ...edits, ...commits, ...moveSteps(last, change)];
   });
 };
@@ -79,15 +85,12 @@ function editRefusal(
     : uncommittedRefusal(inventory, edits, ownChanges, change);
 }
 
-const takingOut = (hosts: readonly string[]): string => `take ${hosts.join(", ")} out of every group`;
-
 const inventoryHost = ({ settings }: Change): string => settings.inventory.host ?? "this machine";
 const isLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
 
-/** Every name that the inventory has for the hosts that leave. */
-export function namesOfLeaving(inventory: InventoryFacts, change: Change): Set<string> {
+/** Every name that the inventory has for these hosts. */
+export function namesOfLeaving(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
   const all = inventory.texts.read();
-  const identities = Object.keys(change.leaves).map((name) => identityOf(name, change));
   return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(all, host)]));
 }
 
@@ -96,7 +99,10 @@ export function varsOfLeaving(inventory: InventoryFacts, change: Change): string
   if ((inventory.hostVars ?? []).length === 0) return [];
   return hostVarsOf(
     inventory,
-    new Set([...namesOfLeaving(inventory, change), ...aliasesByHostVars(inventory, change)]),
+    new Set([
+      ...namesOfLeaving(inventory, leavingWholly(inventory.texts.read(), change)),
+      ...aliasesByHostVars(inventory, change),
+    ]),
   );
 }
 
@@ -108,8 +114,7 @@ function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<strin
   const byLines = joinInventories(all.files, nothingBeside);
   const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in change.stays));
   return new Set(
-    Object.keys(change.leaves).flatMap((leaving) => {
-      const host = identityOf(leaving, change);
+    leavingWholly(all, change).flatMap((host) => {
       const known = unlessRefused(() => namesInInventory(byLines, host));
       const isHost = addressMatcher(host);
       return [
@@ -139,15 +144,11 @@ function editSteps(inventory: InventoryFacts, world: World, change: Change): Ste
 
 /** What the plan makes of the files. */
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
-  editFolder(
-    inventory,
-    Object.keys(change.leaves).map((name) => identityOf(name, change)),
-    authorityHolders(world, change),
-  );
+  editFolder(inventory, leavingIdentities(change), authorityHolders(world, change));
 
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [
-    ...(dropped ? [takingOut(Object.keys(change.leaves))] : []),
+    ...(dropped ? [takingOut(leavingIdentities(change))] : []),
     ...moved.map(({ group, host: { name } }) => `put ${name} first in [${group}], since it holds the CA`),
   ].join(", ");
 

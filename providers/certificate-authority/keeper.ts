@@ -8,7 +8,7 @@ import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { type Role, allWithRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { type Role, allWithRole, leavingAs, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { hostsInGroupOrder } from "../openshift/inventory/files.ts";
 import type { AuthorityFacts, MasterFacts } from "../openshift/master/facts.ts";
 import { unlessRefused } from "../text/refusal.ts";
@@ -80,7 +80,12 @@ export const isDigest = ({ digest }: AuthorityFacts): boolean => /^[0-9a-f]{64}$
 const isUsableHolding = (holding: Holding): boolean =>
   hasCertificateAndKey(holding) && serialNumberOf(holding) !== undefined;
 
-export function custodyOf(world: World, change: Change, name: AuthorityName): Custody {
+/** The change as far as it bears on an authority: a host that only leaves etcd keeps what it has of OpenShift's. */
+export const changeForAuthority = (change: Change, name: AuthorityName): Change =>
+  leavingAs(change, authorityDetails[name].role);
+
+export function custodyOf(world: World, whole: Change, name: AuthorityName): Custody {
+  const change = changeForAuthority(whole, name);
   const keepers = keepersOf(change, name);
   const order = authorityOrder(world, change, name);
   const held = order.flatMap((host) => holdingsOn(world, host, name));
@@ -165,7 +170,7 @@ function archivedHoldings(world: World, change: Change, host: string, name: Auth
 /** The declared hosts as the inventory lists them; when it cannot say, as they are declared. */
 function authorityOrder(world: World, change: Change, name: AuthorityName): string[] {
   const { role, group } = authorityDetails[name];
-  const hosts = Object.keys(allWithRole(change, role));
+  const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? (change.down ?? []) : [])];
   const listed = listedHosts(world, group, hosts, change);
   return [...listed, ...hosts.filter((host) => !listed.includes(host))];
 }
@@ -224,6 +229,8 @@ export function keeperAfter(world: World, change: Change, name: AuthorityName): 
   if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
   const { order, handOvers } = custodyOf(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
+  // a host that is down may have a newer copy
+  if (name === "etcd" && change.down !== undefined) return undefined;
   return keeperOf(world, change, name) || undefined;
 }
 

@@ -7,6 +7,7 @@ import {
   type Custody,
   type Holding,
   authorityDetails,
+  changeForAuthority,
   doubledAuthorities,
   hasCertificateAndKey,
   hasSameCertificate,
@@ -17,8 +18,10 @@ import {
 } from "./keeper.ts";
 
 /** Nothing when nobody leaves: then nothing is handed over, and `read` tells what is wrong. */
-export const refuseHandOver = (world: World, change: Change, custody: Custody): Refusal[] =>
-  nobodyLeaves(change) ? [] : withoutDoubles([...objectionsTo(world, change, custody)]);
+export function refuseHandOver(world: World, whole: Change, custody: Custody): Refusal[] {
+  const change = changeForAuthority(whole, custody.name);
+  return nobodyLeaves(change) ? [] : withoutDoubles([...objectionsTo(world, change, custody)]);
+}
 
 function* objectionsTo(world: World, change: Change, custody: Custody): Generator<Refusal> {
   const leaving = custody.held.filter(({ host }) => host in change.leaves);

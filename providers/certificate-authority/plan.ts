@@ -5,7 +5,7 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { signerFolders } from "../openshift/host/paths.ts";
-import { hasRole, withRole } from "../openshift/host/roles.ts";
+import { hasRole, leavingAs, withRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type Custody, type HandOver, authorityDetails, custodyOf, isReadableArchive } from "./keeper.ts";
 import { refuseHandOver } from "./objections.ts";
@@ -36,7 +36,7 @@ export const planAuthority: Planner = (world, change) => {
   for (const name of Object.keys(withRole(change.stays, "master", "etcd"))) stayingMasterFacts(world, name);
   return [
     ...authorityNames.flatMap((name) => planHandOvers(world, change, custodyOf(world, change, name))),
-    ...signerFolders.flatMap((folder) => planSigner(world, change, folder)),
+    ...signerFolders.flatMap((folder) => planSigner(world, leavingAs(change, "master"), folder)),
   ];
 };
 

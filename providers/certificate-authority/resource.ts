@@ -21,8 +21,10 @@ export const certificateAuthority = {
     on: `the certificate authorities, to ${stepHostsInBrief(steps, change)}`,
   }),
   actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
-  facts: (world, change) => ({
-    certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd: keeperOf(world, change, "etcd") },
-  }),
+  facts: (world, change, _inputs, before = {}) => {
+    const { etcd: last = "" } = (before["certificateAuthorities"] ?? {}) as { readonly etcd?: string };
+    const etcd = keeperOf(world, change, "etcd") || (change.down?.includes(last) === true ? last : "");
+    return { certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd } };
+  },
   notes: (world, change, outputs) => authorityNotes(world, change, outputs["certificateAuthorities"]),
 } satisfies ResourceKind;

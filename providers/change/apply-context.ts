@@ -117,6 +117,17 @@ export async function applyEdit(
   });
 }
 
+/** Stopped and disabled, and read back: `systemctl` says success for units that start again at once. */
+export async function disableService(context: StepContext, name: string, unit: string): Promise<void> {
+  const host = hostOfChange(context, name);
+  const service = `${unit}.service`;
+  await host.run(sh`systemctl disable --now ${service} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
+  const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
+  const { stdout } = await host.ask(sh`systemctl is-active ${service}; systemctl is-enabled ${service}`, options);
+  if (/^(active|activating|enabled)$/m.test(stdout))
+    throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
+}
+
 /** What a read-only script prints on a host, whatever its exit status. @param deadline seconds */
 export async function askForOutput(
   context: StepContext,

@@ -1,6 +1,7 @@
 /** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
 import { filterKeys, mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { hostsOfMembers } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { Change } from "./world.ts";
 
@@ -33,11 +34,12 @@ function declaredEntries({ stays, settings, logIns = {} }: Change): [role: strin
   );
 }
 
-/** The declared host that has this one's name or address now. */
+/** The declared host that has this one's name or address now. A host that only leaves etcd does not succeed itself. */
 export function successorOf(name: string, change: Change): Successor | undefined {
   const { leaves, logIns = {} } = change;
   const addresses = new Set([leaves[name]?.address ?? name, logIns[name]?.sshAddress ?? name].map(canonicalAddress));
   for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
+    if (other === name && role !== "etcd.hosts" && isItselfWithoutEtcd(name, address, change)) continue;
     if (other === name) return { name: other, role, by: `the name ${name}` };
     const shared = [address, sshAddress].find(
       (candidate) => candidate !== undefined && addresses.has(canonicalAddress(candidate)),
@@ -45,6 +47,13 @@ export function successorOf(name: string, change: Change): Successor | undefined
     if (shared !== undefined) return { name: other, role, by: `the address ${shared}` };
   }
   return undefined;
+}
+
+function isItselfWithoutEtcd(name: string, declared: string | undefined, change: Change): boolean {
+  const leaving = change.leaves[name];
+  if (leaving === undefined || leaving.roles.includes("master")) return false;
+  const isThere = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
+  return isThere && !(name in hostsOfMembers({ ...change, leaves: {} }));
 }
 
 /** The change without the leaving hosts that have a successor: no plan is ever made for them. */

@@ -1,11 +1,39 @@
 /** Who is who: a master has one name in the configuration, and others in the cluster, in etcd and for itself. */
+import { z } from "zod";
 import { mapValues } from "../collections.ts";
 import type { ClusterFacts, ClusterNode } from "../openshift/cluster/facts.ts";
 import { addressMatcher, canonicalAddress } from "../openshift/host/addresses.ts";
-import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
-import { type HostNames, type KnownHosts, identityOf, usualApiPort } from "../openshift/host/identity.ts";
-import { type ClusterHost, type ClusterHosts, allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
-import type { Change, World } from "./world.ts";
+import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import {
+  type HostNames,
+  type KnownHosts,
+  hostsOfMembers,
+  identityOf,
+  usualApiPort,
+} from "../openshift/host/identity.ts";
+import {
+  type ClusterHost,
+  type ClusterHosts,
+  allWithRole,
+  hasRole,
+  withRole,
+  withoutEtcdRole,
+} from "../openshift/host/roles.ts";
+import { mastersWithoutEtcd } from "../settings.ts";
+import { type Change, type World, memberDownRisk } from "./world.ts";
+
+const namesSchema = z.object({
+  node: z.string().optional(),
+  others: z.array(z.string()).default([]),
+  apiPort: z.number().optional(),
+});
+
+/** The hosts' other names, as an earlier check has stored them; an invalid entry counts as none. */
+export const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
+  mapValues(
+    z.record(z.string(), z.unknown()).safeParse(value).data ?? {},
+    (names) => namesSchema.safeParse(names).data as HostNames | undefined,
+  );
 
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 
@@ -15,7 +43,7 @@ type HostsAndCluster = Pick<World, "hosts" | "cluster">;
  */
 export function withSeenNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
-  const hosts = allWithRole(change, "master", "etcd");
+  const hosts = { ...allWithRole(change, "master", "etcd"), ...hostsOfMembers(change) };
   const identities = Object.entries(hosts).map(([name, address]) => ({
     name,
     address,
@@ -37,20 +65,34 @@ export function withSeenNames(world: HostsAndCluster, change: Change): Change {
     const isNews = isOther || more.length > 0 || apiPort !== usualApiPort;
     return isNews ? [[name, { ...(isOther && { node }), others: more, ...port }]] : [];
   });
-  return { ...change, stays: withEtcdRoles(world, change.stays), called: Object.fromEntries(called) };
+  return withMembersDown(world, { ...change, stays: withEtcdRoles(world, change), called: Object.fromEntries(called) });
 }
 
-/** Takes the role of etcd from masters that have no etcd while other hosts have one. */
-function withEtcdRoles(world: HostsAndCluster, hosts: ClusterHosts): ClusterHosts {
+/** Sets apart the members that stay, are not healthy, and are acknowledged as down. */
+function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
+  const found = Object.keys(withRole(change.stays, "etcd")).filter(
+    (name) =>
+      change.settings.acknowledge.includes(memberDownRisk(name)) && ifReachable(hosts[name])?.etcd?.healthy !== true,
+  );
+  if (found.length === 0) return change;
+  return { ...change, stays: withoutEtcdRole(change.stays, found), down: [...(change.down ?? []), ...found] };
+}
+
+/** Takes the role of etcd from masters that have no etcd while other hosts have one, or are not to have one now. */
+function withEtcdRoles(
+  world: HostsAndCluster,
+  { stays: hosts, settings, joins = [], down = [] }: Change,
+): ClusterHosts {
   const masters = withRole(hosts, "master");
   const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
   const hasOthers = Object.keys(withRole(hosts, "etcd")).some((name) => !(name in masters));
-  const isApart = hasOthers || without.length < Object.keys(masters).length;
-  return mapValues(hosts, (host, name): ClusterHost => {
+  const isApart = hasOthers || down.length > 0 || without.length < Object.keys(masters).length;
+  const seen = mapValues(hosts, (host, name): ClusterHost => {
     if (!(name in masters)) return host;
     const others = host.roles.filter((role) => role !== "etcd");
     return { ...host, roles: isApart && without.includes(name) ? others : [...others, "etcd"] };
   });
+  return withoutEtcdRole(seen, [...mastersWithoutEtcd(settings), ...joins, ...down]);
 }
 
 /** etcd runs there or is set up to; this is assumed of a host that could not be asked. */

@@ -3,13 +3,14 @@ import { mapValues } from "../collections.ts";
 import type { EndpointStatus, ListedMember } from "../openshift/etcd/answers.ts";
 import { hostAndPort } from "../openshift/etcd/conf.ts";
 import { type MemberAddress, isSurvey, revisionOf } from "../openshift/etcd/member-survey.ts";
-import type { ObservedMember } from "../openshift/etcd/quorum.ts";
+import type { ObservedMember, RemovalQuestion } from "../openshift/etcd/quorum.ts";
 import { clientUrl } from "../openshift/etcd/shell.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { type KnownHosts, identityOf } from "../openshift/host/identity.ts";
-import { allWithRole, withRole } from "../openshift/host/roles.ts";
+import { type KnownHosts, hostsOfMembers, identityOf } from "../openshift/host/identity.ts";
+import { leavingMembers, withRole } from "../openshift/host/roles.ts";
 import type { EtcdFacts } from "../openshift/master/facts.ts";
+import { mastersWithoutEtcd } from "../settings.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import type { Change, World } from "./world.ts";
 
@@ -57,10 +58,16 @@ export function memberOfHost(
   return fitting[0];
 }
 
+/** Whether etcd lists a member of the host. @returns undefined when etcd cannot be asked */
+export function hasMember(name: string, world: World, change: Change): boolean | undefined {
+  const view = stayingEtcd(world, change);
+  return view && membersFitting(name, change, view.etcd.members).length > 0;
+}
+
 /** The members of the staying hosts, by host name. */
 export function stayingMembers(world: World, change: Change): Record<string, { id: string; peerURL: string }> {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  return mapValues(withRole(change.stays, "etcd"), (_address, name) => {
+  return mapValues(hostsOfMembers({ ...change, leaves: {} }), (_address, name) => {
     const member = memberOfHost(name, change, members);
     return member && { id: member.id, peerURL: member.peerURLs[0] ?? "" };
   });
@@ -68,7 +75,7 @@ export function stayingMembers(world: World, change: Change): Record<string, { i
 
 /** Every member under its host's declared name, or else its own, with the health that its host reports. */
 export function observedMembers(world: World, change: Change, etcd: EtcdFacts): ObservedMember[] {
-  const hosts = allWithRole(change, "etcd");
+  const hosts = hostsOfMembers(change);
   const nameOf = new Map(
     Object.keys(hosts).flatMap((name) => {
       const member = memberOfHost(name, change, etcd.members);
@@ -85,6 +92,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       id: member.id,
       started: member.started,
       healthy: isReachable(facts) && facts.etcd?.healthy === true,
+      ...(change.down?.includes(name) === true && { down: true }),
       leader: etcd.status?.leaderId === member.id,
       learner: member.learner,
       alarms: etcd.alarms.filter((alarm) => alarm.memberId === member.id).map((alarm) => alarm.alarm),
@@ -94,6 +102,16 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
     };
   });
 }
+
+/** What a change asks of these members. */
+export const removalQuestion = (members: readonly ObservedMember[], change: Change): RemovalQuestion => ({
+  members,
+  leaving: Object.keys(withRole(change.leaves, "etcd")),
+  acknowledge: change.settings.acknowledge,
+  counted: leavingMembers(change).length > 0 || hasMemberOut(change) ? "etcd member" : "master",
+});
+
+const hasMemberOut = ({ settings }: Change): boolean => mastersWithoutEtcd(settings).length > 0;
 
 /** Empty when it is no version. */
 const versionOf = (status: EndpointStatus | undefined): string =>

@@ -2,8 +2,10 @@
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
+import { hasRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
+import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "./world.ts";
 
@@ -51,6 +53,16 @@ export function fileWithoutLeaving(
   return edit && { edit, names };
 }
 
+/** Puts every joining host into a file; undefined where that changes nothing. */
+export function fileWithJoining(
+  host: string,
+  file: FileFacts,
+  { joins = [] }: Change,
+  add: (text: string, name: string) => string,
+): FileReplacement | undefined {
+  return editOfHostFile(host, file, (text) => joins.reduce((now, name) => add(now, name), text));
+}
+
 /** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
 function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
@@ -59,13 +71,15 @@ function answeredFacts<T extends object>(name: string, facts: T | Unreachable | 
 
 export const stayingMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
 
-/** Undefined for a silent master that is acknowledged as gone, or whose Node is deleted already. */
+/** Undefined for a silent host that is acknowledged as gone, or out of the cluster: its Node, or else its member. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
-  if (isAcceptedGone(name, world, change) || !answeredCluster(world).nodes.some((node) => node.name === name))
-    return undefined;
-  return answeredFacts<MasterFacts>(name, facts);
+  if (isAcceptedGone(name, world, change)) return undefined;
+  const isIn = hasRole(change.leaves, name, "node")
+    ? answeredCluster(world).nodes.some((node) => node.name === name)
+    : hasMember(name, world, change) !== false;
+  return isIn ? answeredFacts<MasterFacts>(name, facts) : undefined;
 }
 
 export function answeredCluster({ cluster }: World): ClusterFacts {
@@ -85,9 +99,12 @@ export function answeredBalancer(world: World, change: Change, balancer: string)
 
 export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leaves).length === 0;
 
+/** No host leaves, and no member joins. */
+export const isAtRest = (change: Change): boolean => nobodyLeaves(change) && (change.joins ?? []).length === 0;
+
 /** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
-export const nobodyEverLeft = ({ leaves, retired }: Change): boolean =>
-  Object.keys({ ...retired, ...leaves }).length === 0;
+export const nobodyEverLeft = (change: Change): boolean =>
+  isAtRest(change) && Object.keys({ ...change.retired, ...change.membersOut }).length === 0;
 
 /** Plans that do not ask what runs on the leaving hosts themselves. */
 export const clusterPlans = (change: Change): Planner[] =>
@@ -99,7 +116,7 @@ const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut
 /** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
-    const steps = unlessRefused(() => plan(world, change));
+    const steps = unlessRefused(() => plan(world, { ...change, joins: [] }));
     // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
     return (
       steps === undefined ||

@@ -8,6 +8,7 @@ import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
 import { type HostAddresses, type Unknown, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import type { KnownHosts } from "../openshift/host/identity.ts";
+import type { ClusterHosts } from "../openshift/host/roles.ts";
 import type { AnsibleAnswer } from "../openshift/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
@@ -59,6 +60,8 @@ export type ExtraFacts = "leftovers" | "budgets" | "volumes" | "survey" | "nodes
 export interface Change extends KnownHosts {
   /** All hosts that leave now or left earlier. This is for the record: no host is touched because of it. */
   readonly retired?: HostAddresses;
+  /** Hosts of which the member alone leaves now or left earlier, and has not come back. For the record, too. */
+  readonly membersOut?: ClusterHosts;
   readonly settings: Settings;
   /** The hosts' own SSH settings, those of retired hosts included. */
   readonly logIns?: LogIns;
@@ -89,6 +92,9 @@ export interface RemovalPlan {
 /** A leaving host that cannot be reached, and that an acknowledged risk says is gone: its own steps are skipped. */
 export const isAcceptedGone = (name: string, world: World, change: Change): boolean =>
   !isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`);
+
+/** The risk that lets a run go on without a member that is to stay. */
+export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
 /** Who a host was at the last `up`, as the state remembers it. */
 export interface RememberedHost {

@@ -1,7 +1,7 @@
 /** Checks after the last restart that the cluster works as before. It reports, and never fails the run. */
 import { type StepContext, askForOutput, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "./facts.ts";
 import { type ClusterProof, mostProofSeconds } from "./plan.ts";
@@ -30,7 +30,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
       proof = addAnswer(proof, facts, now);
       const current: Trouble[] = troublesOf(facts, proof, now, {
         before: learnt.before,
-        leaving: Object.keys(change.leaves),
+        leaving: Object.keys(withRole(change.leaves, "node")),
         declared: (node) => names.get(node) ?? node,
         since: step.since,
         elapsed,

@@ -1,5 +1,5 @@
 /** After the last step that restarts anything: do the Nodes, the controllers and the pods that were moved go on? */
-import { nobodyLeaves } from "../change/planner.ts";
+import { isAtRest } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
@@ -23,10 +23,10 @@ export interface ClusterProof {
 /** Seconds that it waits, at most. */
 export const mostProofSeconds = 120;
 
-/** One step, when somebody leaves. It changes nothing. */
+/** One step, when somebody leaves or joins. It changes nothing. */
 export function planProof(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
-  if (nobodyLeaves(change) || host === undefined) return [];
+  if (isAtRest(change) || host === undefined) return [];
   const since = Math.max(0, ...stayingMasters(change).map((name) => startOfApi(world, name)));
   const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${mostProofSeconds} s at most; nothing is changed`;
   return [{ do: "prove-cluster", host, since, title }];

@@ -4,9 +4,9 @@ import type { Step } from "../change/step.ts";
 import { isNotOffered, reasonIn } from "../openshift/etcd/answers.ts";
 import { quorum, quorumState } from "../openshift/etcd/quorum.ts";
 import { RemoteError } from "../remote/host/errors.ts";
-import { disableManifest } from "../static-pods/apply.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
 import { etcdPatience, growingPause, judgeRemovalNow } from "./apply-judged.ts";
+import { switchEtcdOff } from "./apply-switch-off.ts";
 import {
   type MemberView,
   agreedLeader,
@@ -46,7 +46,7 @@ export async function handOverLeadership(context: StepContext, host: string, mem
       // stopping the leader costs a vote: with too few others, the removal itself ends its leadership
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.say("move-leader is not offered there: stopping the leaving etcd gracefully instead");
-      await disableManifest(context, host, "etcd.yaml", 2379);
+      await switchEtcdOff(context, host);
       return { seen: "its etcd is stopped" };
     },
     growingPause,
@@ -90,7 +90,7 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
 }
 
 /**
- * Stops the leaving leader's pod, which makes etcd 3.2 hand over, and waits for another leader.
+ * Stops the leaving leader, which makes etcd 3.2 hand over, and waits for another leader.
  * @throws Refusal when the others are too few or too ill for that
  */
 export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
@@ -98,7 +98,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
   const end = Date.now() + etcdPatience * 1000;
   const refusals = await waitForAnswer(
     context,
-    `the etcd pod of ${host} may be stopped`,
+    `the etcd of ${host} may be stopped`,
     etcdPatience,
     async () => {
       const { refusals: current, lasting, members } = await judgeRemovalNow(context, host);
@@ -114,9 +114,9 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     throw Refusal.ofAll(
       "member-kept",
       refusals,
-      `refused, the etcd pod of ${host}, which led, was not stopped and its member ${member} not removed; seen just before: `,
+      `refused, the etcd of ${host}, which led, was not stopped and its member ${member} not removed; seen just before: `,
     );
   await permitChange(context);
-  await disableManifest(context, host, "etcd.yaml", 2379);
+  await switchEtcdOff(context, host);
   await waitForOtherLeader(context, member);
 }

@@ -1,4 +1,4 @@
-/** etcd's membership: the removal of one member, judged anew, and the proof that the rest is healthy. */
+/** etcd's membership: the removal of one member, judged anew, and the proof that those in it are healthy. */
 import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import { memberOfHost, membersFitting } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
@@ -22,8 +22,8 @@ import {
 
 type RemoveMemberStep = Step<"remove-member">;
 
-/** Answers after which another try may succeed. Only the member list tells whether a removal happened. */
-const passingAnswers =
+/** Answers after which another try may succeed. Only the member list tells whether a change happened. */
+export const passingAnswers =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
 
 /**
@@ -62,7 +62,12 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
         return { seen: "it led, and was asked to hand over" };
       }
       await permitChange(context);
-      const output = await requestRemoval(context, step);
+      const output = await requestMemberChange(
+        context,
+        step.host,
+        ["remove", step.member],
+        `removing etcd member ${step.member}`,
+      );
       const after = await listMemberIds(context, step.host);
       if (after?.includes(step.member) === false) return { done: [] };
       if (!passingAnswers.test(output))
@@ -81,19 +86,26 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
 }
 
 /** @returns etcdctl's output, or "no answer" if that was lost */
-async function requestRemoval(context: StepContext, { host, member }: RemoveMemberStep): Promise<string> {
+export async function requestMemberChange(
+  context: StepContext,
+  host: string,
+  words: readonly string[],
+  what: string,
+): Promise<string> {
   try {
-    const output = await runEtcdctl(context, host, ["member", "remove", member], `removing etcd member ${member}`);
+    const output = await runEtcdctl(context, host, ["member", ...words], what);
     return escapeControls(output.slice(0, 400));
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
-    context.say(`the answer to the removal was lost (${error.message}); reading the list back`);
+    context.say(
+      `the answer to the ${words[0] === "add" ? "addition" : "removal"} was lost (${error.message}); reading the list back`,
+    );
     return "no answer";
   }
 }
 
 /** Waits until every staying member is healthy, lists exactly `rest` and names one leader: twice, 2 s apart. */
-async function waitUntilSettled(context: StepContext, rest: readonly string[]): Promise<void> {
+export async function waitUntilSettled(context: StepContext, rest: readonly string[]): Promise<void> {
   let good = 0;
   await waitForAnswer(
     context,

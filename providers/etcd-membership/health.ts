@@ -1,11 +1,11 @@
 /** Reasons besides the quorum against removing a member: differing data, expiring certificates, silent members. */
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
-import { observedMembers, stayingEtcd } from "../change/members.ts";
+import { observedMembers, removalQuestion, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../openshift/etcd/member-survey.ts";
 import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../openshift/etcd/quorum.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hasRole, withRole } from "../openshift/host/roles.ts";
+import { hasRole, leavingMembers, withRole } from "../openshift/host/roles.ts";
 import { etcdCertificatePaths } from "../openshift/master/certificates.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
@@ -36,7 +36,7 @@ export const etcdHealth: PreflightCheck = (world, change) => {
     return { refusals, passing: [new Refusal("survey-unanswered", text)], notes, routine: [] };
   }
   return {
-    refusals: [...refusals, ...refuseDifferingData(survey)],
+    refusals: [...refusals, ...refuseDifferingData(survey, change)],
     passing: refuseSilentMembers(survey, world, change),
     notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
     // no etcd of a stock 3.11 has hashes
@@ -52,11 +52,10 @@ export const etcdHealth: PreflightCheck = (world, change) => {
 export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
   if (view === undefined) return [new Refusal("etcd-down", "no master that stays could say who the etcd members are")];
-  const { acknowledge } = change.settings;
   const ambiguous = refusalsFrom(() => observedMembers(world, change, view.etcd));
   if (ambiguous.length > 0) return ambiguous;
   const members = observedMembers(world, change, view.etcd);
-  const { reasons } = decideRemovals({ members, leaving: Object.keys(change.leaves), acknowledge, planned });
+  const { reasons } = decideRemovals({ ...removalQuestion(members, change), planned });
   const { refusals = [], passing = [] } = etcdHealth(world, change, undefined);
   return [...reasons, ...refusals, ...passing];
 }
@@ -84,6 +83,12 @@ const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
         { about },
       );
 };
+
+/** Etcd's certificates on a host, as far as they have expired or are about to. */
+export const refuseEndingCertificates = (name: string, facts: MasterFacts): Refusal[] =>
+  endingCertificates(name, facts, true)
+    .filter(({ path, days = leastDays }) => days < leastDays && etcdCertificatePaths.includes(path))
+    .map(certificateRefusal);
 
 /** A staying host's certificates that expire soon, or whose expiry is unknown. */
 function endingCertificates(
@@ -117,14 +122,18 @@ function inDays(seconds: number): string {
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
-function refuseDifferingData(survey: MemberSurvey): Refusal[] {
+/** A member that is taken out on its own may be the damaged one, if at least two that stay hold the same. */
+function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const groups = differingData(survey);
-  if (groups.length === 0) return [];
+  const others = groups
+    .map(({ names }) => names.filter((name) => !leavingMembers(change).includes(name)))
+    .filter((names) => names.length > 0);
+  if (groups.length === 0 || (others.length === 1 && others.flat().length > 1)) return [];
   const each = groups.map(({ hash, names: some }) => `${some.join(" and ")} ${hash}`).join(", ");
   return [
     new Refusal(
       "data-differs",
-      `the etcd members hold different data at revision ${survey.revision} (hashes on ${survey.looks} looks: ${each}): one of them is corrupt; find out which, and have it removed and joined anew by hand first`,
+      `the etcd members hold different data at revision ${survey.revision} (hashes on ${survey.looks} looks: ${each}): one of them is corrupt; find out which, and take that member out first: by \`etcd: false\` in the line of a master, or by deleting the line of a host of etcd`,
     ),
   ];
 }

@@ -1,5 +1,5 @@
 /** Plans the removal of members, one after the other, and the edits of etcd.conf on the hosts that stay. */
-import { observedMembers, stayingEtcd } from "../change/members.ts";
+import { observedMembers, removalQuestion, stayingEtcd } from "../change/members.ts";
 import {
   fileEditStep,
   fileWithoutLeaving,
@@ -11,12 +11,14 @@ import { faultOnMaster } from "../change/read-back.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { ListedMember } from "../openshift/etcd/answers.ts";
-import { dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
+import { type ConfReader, dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../openshift/etcd/quorum.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
-import { identityOf } from "../openshift/host/identity.ts";
-import { masterPaths } from "../openshift/host/paths.ts";
+import type { FileFacts } from "../openshift/host/facts.ts";
+import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
+import { etcdUnit, masterPaths } from "../openshift/host/paths.ts";
 import { hasRole, withRole } from "../openshift/host/roles.ts";
+import { type MasterFacts, etcdConfReader, hasEtcdService, runsEtcd } from "../openshift/master/facts.ts";
 import { disableManifestCommands, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal, Unanswered } from "../text/refusal.ts";
@@ -24,8 +26,9 @@ import { Refusal, Unanswered } from "../text/refusal.ts";
 declare module "../change/step.ts" {
   interface Steps {
     "move-leader": { readonly member: string; readonly to: string };
-    /** The leader's etcd pod goes off before its member is removed: etcd 3.2 cannot move leadership otherwise. */
+    /** The leader's etcd goes off before its member is removed: etcd 3.2 cannot move leadership otherwise. */
     "stop-leader": { readonly member: string };
+    "stop-etcd-service": object;
     /** `of`: the host that leaves. */
     "remove-member": { readonly member: string; readonly of: string };
     /** etcd's data of a host that has left gets another name beside it. */
@@ -47,19 +50,15 @@ export function unprovedRemoval({ member }: Step<"remove-member">, world: World,
 }
 
 /**
- * For each member: leadership away, removal, its pod off, and its data aside if so configured. Then the staying hosts'
- * ETCD_INITIAL_CLUSTER. A pod whose member an earlier run has removed goes off first.
+ * For each member: leadership away, removal, its etcd off, and its data aside if so configured. Then the staying hosts'
+ * ETCD_INITIAL_CLUSTER. An etcd whose member an earlier run has removed goes off first.
  */
 export const planMembership: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
   const view = stayingEtcd(world, change);
   if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
   const observed = observedMembers(world, change, view.etcd);
-  const { verdict, reasons, removals } = decideRemovals({
-    members: observed,
-    leaving: Object.keys(withRole(change.leaves, "etcd")),
-    acknowledge: change.settings.acknowledge,
-  });
+  const { verdict, reasons, removals } = decideRemovals(removalQuestion(observed, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
   const done = Object.keys(withRole(change.leaves, "etcd")).filter(
     (host) => !removals.some(({ name }) => name === host),
@@ -72,14 +71,10 @@ export const planMembership: Planner = (world, change) => {
     return [
       ...aside.steps,
       removalStep(view.host, removal, member, present.length - 1, aside.note),
-      ...planEtcdPodOff(world, change, removal.name, aside.stopped),
+      ...planEtcdOff(world, change, removal.name, aside.stopped),
     ];
   });
-  return [
-    ...done.flatMap((name) => planEtcdPodOff(world, change, name, false)),
-    ...each,
-    ...planConfEdits(world, change),
-  ];
+  return [...done.flatMap((name) => planEtcdOff(world, change, name, false)), ...each, ...planConfEdits(world, change)];
 };
 
 function removalStep(
@@ -102,7 +97,7 @@ function removalStep(
 
 interface LeaderHandover {
   readonly steps: Step[];
-  /** The first step takes the etcd pod off. */
+  /** The first step switches its etcd off. */
   readonly stopped: boolean;
   /** What the removal's title says of it. */
   readonly note: string;
@@ -124,14 +119,11 @@ function planHandover(world: World, change: Change, name: string, present: reado
   const others = quorumState(present.filter((candidate) => candidate !== member)).healthy;
   if (others < quorumState(present).quorum) return { ...nothing, note: ", which ends its leadership" };
   return {
-    steps: [stopLeaderStep(name, member.id, (without ?? ["etcd", "there"]).join(" "))],
+    steps: [stopLeaderStep(name, facts, member.id, (without ?? ["etcd", "there"]).join(" "))],
     stopped: true,
     note: "",
   };
 }
-
-const runsEtcd = ({ pods, listeners }: { pods: readonly string[]; listeners: readonly { port: number }[] }): boolean =>
-  pods.includes("etcd.yaml") || listeners.some(({ port }) => port === 2379);
 
 /** etcd and etcdctl have it since 3.3. With an unknown version it is tried. */
 export const hasMoveLeader = (version: string): boolean => {
@@ -148,42 +140,65 @@ const moveLeaderStep = (host: string, member: string, to: ObservedMember): Step 
   commands: [sh`etcdctl move-leader ${to.id}`],
 });
 
-const stopLeaderStep = (host: string, member: string, without: string): Step => ({
-  do: "stop-leader",
+const serviceOffCommands = [`systemctl disable --now ${etcdUnit}.service`];
+
+function stopLeaderStep(host: string, facts: MasterFacts, member: string, without: string): Step {
+  const [what, how, commands] = hasEtcdService(facts)
+    ? ["service", "stopped and disabled", serviceOffCommands]
+    : ["pod", "etcd.yaml to disabled/", disableManifestCommands("etcd.yaml")];
+  const title = `etcd ${what} off before its member is removed, since it leads and ${without} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
+  return { do: "stop-leader", host, member, title, commands };
+}
+
+/** Switches off what runs etcd there, a service or a static pod. */
+export function etcdOffSteps(facts: MasterFacts, host: string): Step[] {
+  if (!hasEtcdService(facts)) return disableManifestSteps(facts, host, "etcd.yaml", 2379, false);
+  const title = "etcd service off: stopped and disabled, until port 2379 is closed";
+  return [{ do: "stop-etcd-service", host, title, commands: serviceOffCommands }];
+}
+
+export const setAsideStep = (host: string): Step => ({
+  do: "set-aside-data",
   host,
-  member,
-  title: `etcd pod off before its member is removed, since it leads and ${without} has no move-leader: etcd.yaml to disabled/, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`,
-  commands: disableManifestCommands("etcd.yaml"),
+  title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
+  commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
 });
 
-function planEtcdPodOff(world: World, change: Change, host: string, stopped: boolean): Step[] {
+function planEtcdOff(world: World, change: Change, host: string, stopped: boolean): Step[] {
   const facts = leavingMasterFacts(world, change, host);
   if (facts === undefined) return [];
-  const steps = stopped ? [] : disableManifestSteps(facts, host, "etcd.yaml", 2379, false);
-  if (change.settings.etcd.purge && facts.etcdData)
-    steps.push({
-      do: "set-aside-data",
-      host,
-      title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
-      commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
-    });
-  return steps;
+  return [
+    ...(stopped ? [] : etcdOffSteps(facts, host)),
+    ...(change.settings.etcd.purge && facts.etcdData ? [setAsideStep(host)] : []),
+  ];
+}
+
+/** @throws Unanswered when it could not be read */
+export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
+  const facts = stayingMasterFacts(world, host);
+  const file = facts.files.etcdConf;
+  if (file === undefined) throw new Unanswered(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
+  return { file, reader: etcdConfReader(facts) };
 }
 
 const planConfEdits = (world: World, change: Change): Step[] =>
   Object.keys(withRole(change.stays, "etcd")).flatMap((host): Step[] => {
-    const file = stayingMasterFacts(world, host).files.etcdConf;
-    if (file === undefined) throw new Unanswered(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
-    const cleared = fileWithoutLeaving(host, file, change, (text, name) => dropFromInitialCluster(text, name, change));
+    const { file, reader } = etcdConfOf(world, host);
+    const cleared = fileWithoutLeaving(host, file, change, (text, name) =>
+      dropFromInitialCluster(text, identityOf(name, change), reader),
+    );
     if (cleared === undefined) return [];
     const title = `take ${cleared.names.join(", ")} out of ETCD_INITIAL_CLUSTER (etcd is not restarted)`;
     return [fileEditStep(host, cleared.edit, title, cleared.names)];
   });
 
-function dropFromInitialCluster(conf: string, name: string, change: Change): ReturnType<typeof dropMember> {
-  const identity = identityOf(name, change);
-  const urls = initialCluster(conf)
+function dropFromInitialCluster(
+  conf: string,
+  identity: HostIdentity,
+  reader: ConfReader,
+): ReturnType<typeof dropMember> {
+  const urls = initialCluster(conf, reader)
     .filter((entry) => isAddressOf(identity, hostAndPort(entry.url)?.host ?? ""))
     .map((entry) => entry.url);
-  return dropMember(conf, { name, peerURLs: urls });
+  return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
 }

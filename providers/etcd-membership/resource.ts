@@ -1,17 +1,24 @@
 /**
  * The members of etcd (vendor's 5.2.1.4). An update moves leadership off a leaving member, removes it by id, proves the
- * rest healthy, disables its pod and edits the others' ETCD_INITIAL_CLUSTER. No data is deleted. delete forgets.
+ * rest healthy, switches its etcd off and edits the others' ETCD_INITIAL_CLUSTER; or it joins a master's member again
+ * that it took out before. No data is deleted. delete forgets.
  */
 import { stayingEtcd, stayingMembers } from "../change/members.ts";
+import type { Planner } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { faultTolerance } from "../openshift/etcd/quorum.ts";
 import { bracketed } from "../openshift/host/addresses.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { hostsInBrief } from "../pages/outline.ts";
+import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
+import { joinMember } from "./apply-join.ts";
 import { moveLeader, stopLeader } from "./apply-leadership.ts";
+import { stopEtcdService } from "./apply-switch-off.ts";
 import { removeMember, setAsideData } from "./apply.ts";
+import { planJoins } from "./plan-join.ts";
 import { planMembership, unprovedRemoval } from "./plan.ts";
+
+const planMembers: Planner = (world, change) => [...planMembership(world, change), ...planJoins(world, change)];
 
 export const etcdMembership = {
   type: "EtcdMembership",
@@ -20,28 +27,34 @@ export const etcdMembership = {
   inputs: ({ masters }) => ({ members: mapValues(masters, ({ address }) => `https://${bracketed(address)}:2380`) }),
   outputs: ["etcd"],
   list: "members",
-  plan: planMembership,
+  plan: planMembers,
   brief: (steps, _world, change) => {
     const gone = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${hostsInBrief([step.of], change)})`] : [],
     );
-    return {
-      what: "etcd",
-      on: gone.length > 0 ? `remove member ${gone.join(", ")}` : (steps[0]?.title ?? ""),
-    };
+    const joining = steps.filter((step) => step.do === "join-member");
+    if (joining.length > 0)
+      return { what: "etcd", on: `join ${stepHostsInBrief(joining, change)}, wait until it is as far as the others` };
+    return { what: "etcd", on: gone.length > 0 ? `remove member ${gone.join(", ")}` : (steps[0]?.title ?? "") };
   },
-  removals: () => [{ from: "the cluster", plan: planMembership }],
+  removals: () => [{ from: "the cluster", plan: planMembers }],
   actions: {
     "move-leader": { apply: moveLeader },
     "stop-leader": { apply: stopLeader },
     "remove-member": { apply: removeMember, unproved: unprovedRemoval },
+    "stop-etcd-service": { apply: stopEtcdService, patience: 60 },
     "set-aside-data": { apply: setAsideData },
+    "join-member": { apply: joinMember, patience: 60 },
   },
   facts: (world, change) => {
     const members = stayingMembers(world, change);
     const view = stayingEtcd(world, change);
     const leader = Object.entries(members).find(([, member]) => member.id === view?.etcd.status?.leaderId)?.[0] ?? "";
-    const healthy = Object.keys(members).every((name) => ifReachable(world.hosts[name])?.etcd?.healthy);
-    return healthy ? { etcd: { members, leader, faultTolerance: faultTolerance(view?.etcd.members.length ?? 0) } } : {};
+    const { down = [] } = change;
+    const healthy = Object.keys(members).every(
+      (name) => down.includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
+    );
+    const mayFail = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - down.length);
+    return healthy ? { etcd: { members, leader, faultTolerance: mayFail } } : {};
   },
 } satisfies ResourceKind;

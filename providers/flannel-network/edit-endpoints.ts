@@ -1,13 +1,13 @@
 /**
- * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. The file is
- * on every host of the cluster where flannel runs; openshift-ansible writes the first key, older releases read the
- * second.
+ * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD, or puts it
+ * in. The file is on every host of the cluster where flannel runs; openshift-ansible writes the first key, older
+ * releases read the second.
  */
 import { hostAndPort } from "../openshift/etcd/conf.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
 import { Refusal } from "../text/refusal.ts";
-import { dropItems, effectiveAssignment } from "../text/shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, itemsOf } from "../text/shell-assignments.ts";
 
 const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
 
@@ -30,6 +30,14 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
     { text: conf, dropped: [] },
   );
 }
+
+/** Adds to each key the URL that `urlBeside` gives for those it has. @throws Refusal as `dropEndpoint` does */
+export const addEndpoint = (conf: string, urlBeside: (urls: readonly string[]) => string | undefined): string =>
+  KEYS.reduce((text, key) => {
+    const assignment = effectiveAssignment(text, key);
+    const url = assignment && urlBeside(itemsOf(assignment.value));
+    return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
+  }, conf);
 
 function dropFromKey(conf: string, key: string, host: HostIdentity): { text: string; dropped: readonly string[] } {
   const assignment = effectiveAssignment(conf, key);

@@ -1,14 +1,20 @@
 /** FlannelNetwork: the etcd endpoints of flannel. */
-import { canHaveEtcd } from "../change/host-names.ts";
-import { fileEditStep, fileWithoutLeaving, nobodyEverLeft, stayingMasterFacts } from "../change/planner.ts";
+import { clientUrlBeside } from "../change/joining.ts";
+import {
+  fileEditStep,
+  fileWithJoining,
+  fileWithoutLeaving,
+  nobodyEverLeft,
+  stayingMasterFacts,
+} from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import { type FileFacts, type ServiceFacts, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { hasRole, stayingMasters } from "../openshift/host/roles.ts";
 import type { NodeFacts } from "../openshift/master/facts.ts";
-import { dropEndpoint } from "./edit-endpoints.ts";
+import { addEndpoint, dropEndpoint } from "./edit-endpoints.ts";
 import { restartAloneCommand } from "./restart-script.ts";
 
 declare module "../change/step.ts" {
@@ -21,12 +27,12 @@ declare module "../change/step.ts" {
 }
 
 /** What is wrong on the host after flanneld's restart; on a master, etcd and the API must work too. */
-export function flannelNotWell(step: Step<"restart-flannel">, world: World): string | undefined {
+export function flannelNotWell(step: Step<"restart-flannel">, world: World, { stays }: Change): string | undefined {
   const facts = world.hosts[step.host] ?? world.nodes[step.host];
   if (!isReachable(facts)) return "it cannot be asked";
   if (facts.flanneld?.active !== true) return "flanneld is not active";
-  if (!("readiness" in facts)) return undefined;
-  if (canHaveEtcd(facts) && facts.etcd?.healthy !== true)
+  if (!("readiness" in facts) || !hasRole(stays, step.host, "master")) return undefined;
+  if (hasRole(stays, step.host, "etcd") && facts.etcd?.healthy !== true)
     return `its etcd is not healthy (${facts.etcd?.detail ?? facts.etcdSeen})`;
   return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
 }
@@ -36,10 +42,12 @@ export const planFlannel: Planner = (world, change) => {
   if (nobodyEverLeft(change)) return [];
   const masters = stayingMasters(change).flatMap((host) => {
     const { files, flanneld } = stayingMasterFacts(world, host);
-    return flannelSteps(change, host, files.flanneld, flanneld);
+    return flannelSteps(host, files.flanneld && endpointsStep(host, files.flanneld, world, change), flanneld);
   });
   const nodes = Object.entries(world.nodes).flatMap(([host, facts]) =>
-    isReachable<NodeFacts>(facts) ? flannelSteps(change, host, facts.flanneldFile, facts.flanneld) : [],
+    isReachable<NodeFacts>(facts)
+      ? flannelSteps(host, facts.flanneldFile && endpointsStep(host, facts.flanneldFile, world, change), facts.flanneld)
+      : [],
   );
   return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];
 };
@@ -48,19 +56,25 @@ export const planFlannel: Planner = (world, change) => {
 export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
-function flannelSteps(
-  change: Change,
-  host: string,
-  file: FileFacts | undefined,
-  service: ServiceFacts | undefined,
-): Step[] {
-  const edit =
-    file && fileWithoutLeaving(host, file, change, (text, name) => dropEndpoint(text, identityOf(name, change)));
+function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
+  const cleared = fileWithoutLeaving(host, file, change, (text, name) => dropEndpoint(text, identityOf(name, change)));
+  if (cleared)
+    return fileEditStep(
+      host,
+      cleared.edit,
+      `take ${cleared.names.join(", ")} out of the etcd endpoints`,
+      cleared.names,
+    );
+  const edit = fileWithJoining(host, file, change, (text, name) =>
+    addEndpoint(text, (urls) => clientUrlBeside(urls, name, world, change)),
+  );
+  return edit && fileEditStep(host, edit, `put ${(change.joins ?? []).join(", ")} into the etcd endpoints`, []);
+}
+
+function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
   const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
   const spares = service?.requiredBy ?? [];
-  const edits = edit
-    ? [fileEditStep(host, edit.edit, `take ${edit.names.join(", ")} out of the etcd endpoints`, edit.names)]
-    : [];
+  const edits = edit ? [edit] : [];
   if (!restart) return edits;
   const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
   if (spares.length === 0) return [...edits, { ...step, commands: ["systemctl restart flanneld.service"] }];

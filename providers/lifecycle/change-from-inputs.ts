@@ -1,11 +1,12 @@
 /** Derives the change from a resource's new and old inputs. */
 import { removalPlansFor } from "../chain.ts";
+import { rememberedHostNames } from "../change/host-names.ts";
 import { ownLogInOf, rememberedLogIns } from "../change/log-ins.ts";
+import { membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
 import type { Change } from "../change/world.ts";
 import { filterKeys, mapValues } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import type { HostNames } from "../openshift/host/identity.ts";
-import { allWithRole, asMasters } from "../openshift/host/roles.ts";
+import { addressesOf, allWithRole, asMasters, withoutEtcdRole } from "../openshift/host/roles.ts";
 import { type Settings, declaredHosts } from "../settings.ts";
 import type { Inputs, ResourceKind } from "./resource-definition.ts";
 
@@ -20,18 +21,6 @@ export const addressesOfInput = (value: unknown): Record<string, string> => mapV
 export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<string, string> =>
   filterKeys(hosts, (name) => !(name in gone));
 
-/** The hosts' other names, as an earlier check has stored them. */
-const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
-  mapValues(textMapIn(value), (names: unknown) => {
-    if (typeof names !== "object" || names === null) return undefined;
-    const { node, others, apiPort } = names as Record<string, unknown>;
-    return {
-      ...(typeof node === "string" && { node }),
-      others: textListIn(others),
-      ...(typeof apiPort === "number" && { apiPort }),
-    };
-  });
-
 /** Hosts whose retirement may be unfinished. States of the first releases only list all that ever left. */
 export const begunRetirements = (olds: Inputs): Record<string, string> => textMapIn(olds["begun"] ?? olds["retired"]);
 
@@ -42,7 +31,7 @@ export const undeclaredSince = (
   declared: HostAddresses,
 ): Record<string, string> => withoutHosts(addressesOfInput(olds[kind.list]), declared);
 
-/** The change that these inputs ask for. */
+/** The change that these inputs ask for. @param leaving the masters that leave */
 export function changeFromInputs(
   kind: Pick<ResourceKind, "list">,
   settings: Settings,
@@ -52,12 +41,19 @@ export function changeFromInputs(
 ): Change {
   const declared = addressesOfInput(news[kind.list]);
   const remembered = { ...rememberedLogIns(olds["logIns"]), ...rememberedLogIns(news["logIns"]) };
+  const members = membersInInputs(news);
+  const reached = { ...declared, ...addressesOf(settings.etcd.hosts) };
   const logIns = mapValues(
-    { ...leaving, ...declared },
-    (_address, name) => ownLogInOf(settings, name) ?? (name in declared ? undefined : remembered[name]),
+    { ...addressesOf(members.leaves), ...leaving, ...reached },
+    (_address, name) => ownLogInOf(settings, name) ?? (name in reached ? undefined : remembered[name]),
   );
   const retired = withoutHosts({ ...textMapIn(olds["retired"]), ...textMapIn(news["retired"]), ...leaving }, declared);
-  const hosts = { stays: declaredHosts(settings, declared), leaves: asMasters(leaving) };
+  const hosts = {
+    stays: withoutEtcdRole(declaredHosts(settings, declared), members.joins),
+    leaves: { ...members.leaves, ...asMasters(leaving) },
+    ...(members.joins.length > 0 && { joins: members.joins }),
+    ...(Object.keys(members.out).length > 0 && { membersOut: members.out }),
+  };
   // names of one that left may be another host's by now
   const called = onlyForHosts(
     { ...rememberedHostNames(olds["called"]), ...rememberedHostNames(news["called"]) },
@@ -70,12 +66,12 @@ const onlyForHosts = <T>(all: Readonly<Record<string, T>>, hosts: object): Recor
   filterKeys(all, (name) => name in hosts);
 
 /** What else a state keeps of the hosts that left: how they were called, and how they were reached. */
-export function rememberedOfHosts({ retired = {}, called = {}, logIns = {} }: Change, olds: Inputs): Inputs {
-  const kept = {
-    called: { ...onlyForHosts(rememberedHostNames(olds["called"]), retired), ...called },
-    logIns: { ...onlyForHosts(rememberedLogIns(olds["logIns"]), retired), ...logIns },
-  };
-  return filterKeys(kept, (_key, hosts) => Object.keys(hosts).length > 0);
+export function rememberedOfHosts({ retired, membersOut, called = {}, logIns = {} }: Change, olds: Inputs): Inputs {
+  const left = { ...retired, ...membersOut };
+  return withoutEmpty({
+    called: { ...onlyForHosts(rememberedHostNames(olds["called"]), left), ...called },
+    logIns: { ...onlyForHosts(rememberedLogIns(olds["logIns"]), left), ...logIns },
+  });
 }
 
 /** A resource's name in messages: its type, followed by the name of its load balancer if it has one. */

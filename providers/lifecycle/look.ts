@@ -10,7 +10,7 @@ import { freeBytesFor } from "../archive/remote/local-archive.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { isLeftInCluster } from "../change/planner.ts";
-import type { Change, ExtraFacts, LocalFacts, World } from "../change/world.ts";
+import { type Change, type ExtraFacts, type LocalFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
 import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
@@ -22,7 +22,7 @@ import { balancerProbe, balancerProbeOptions } from "../openshift/haproxy/probe.
 import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { identityOf, nodeNameOf, nodeNames } from "../openshift/host/identity.ts";
-import { type ClusterHosts, addressesOf, allWithRole, withRole } from "../openshift/host/roles.ts";
+import { type ClusterHosts, addressesOf, allWithRole, undeclaredLeaving, withRole } from "../openshift/host/roles.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import { type MasterFacts, type NodeFacts, masterFacts, nodeFacts } from "../openshift/master/facts.ts";
@@ -61,7 +61,7 @@ const hostFreshness = 30;
 /** Seconds for which a node's facts are reused: there may be hundreds, and only a step there changes them. */
 const nodeFreshness = 600;
 
-/** Seconds for which a silent host that is acknowledged as gone is not tried again: a try may take 10. */
+/** Seconds for which a silent host that is acknowledged as gone or down is not tried again: a try may take 10. */
 const goneFreshness = 300;
 
 /** Nodes that are looked at at the same time. */
@@ -111,7 +111,7 @@ export class CachedLooks {
     begun: ReadonlySet<string> = new Set(),
     asks: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
-    const key = JSON.stringify([change.stays, change.leaves, [...begun]]);
+    const key = JSON.stringify([change.stays, change.leaves, change.joins, [...begun]]);
     const [seenBefore, nodes] = await Promise.all([
       this.#fresh(key, () => this.#observe(change, begun)),
       this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness),
@@ -131,7 +131,7 @@ export class CachedLooks {
       asks.map((extra) => this.#fresh(`${extra} ${key}`, () => extras[extra](this.#session, base, known))),
     );
     const world = Object.assign({ ...base }, ...more) as World;
-    const leaves = filterKeys(change.leaves, (name) => name in world.hosts);
+    const leaves = filterKeys(change.leaves, (name, { roles }) => name in world.hosts || roles.length === 0);
     return { world, change: { ...known, leaves } };
   }
 
@@ -151,7 +151,7 @@ export class CachedLooks {
   }
 
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
-    const now = filterKeys(addressesOf(change.leaves), (name) => !begun.has(name));
+    const now = filterKeys(withRole(change.leaves, "master", "etcd"), (name) => !begun.has(name));
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
       this.hosts({ ...withRole(change.stays, "master", "etcd"), ...now }),
       this.#balancers(change),
@@ -196,7 +196,8 @@ export class CachedLooks {
     const dead = this.#gone.get(name);
     if (dead !== undefined && askedAt - dead.at < goneFreshness * 1000) return dead.facts;
     const facts = await this.#probe(name, address, masterProbe({ address, backupDirectory: directory }), masterFacts);
-    if (!isReachable(facts) && this.#session.settings.acknowledge.includes(`host-gone:${name}`))
+    const { acknowledge } = this.#session.settings;
+    if (!isReachable(facts) && [`host-gone:${name}`, memberDownRisk(name)].some((risk) => acknowledge.includes(risk)))
       this.#gone.set(name, { at: Date.now(), facts });
     const ahead = isReachable(facts) ? clockDifference(facts.identity.time, askedAt, Date.now()) : undefined;
     return isReachable(facts) && ahead ? { ...facts, identity: { ...facts.identity, ahead } } : facts;
@@ -250,7 +251,7 @@ export class CachedLooks {
     if ("unreachable" in location) return location;
     const there = host === undefined ? resolve(expandHome(location.path)) : location.path;
     const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
-    const words = Object.keys(change.leaves).map(
+    const words = undeclaredLeaving(change).map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
     const facts = await askForInventory(machine, there, words.join("|"), this.#texts);
@@ -267,7 +268,7 @@ export class CachedLooks {
   /** On the first master that stays and can answer. */
   async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
-    const leaving = Object.keys(change.leaves);
+    const leaving = Object.keys(withRole(change.leaves, "node"));
     const probe = clusterProbe(leaving, nodeNames(leaving, change));
     for (const [name, address] of Object.entries(withRole(change.stays, "master"))) {
       last = await this.#probe(name, address, probe, clusterFacts);
@@ -277,7 +278,7 @@ export class CachedLooks {
   }
 }
 
-const hostsAsKey = ({ stays, leaves, called }: Change): string => JSON.stringify([stays, leaves, called]);
+const hostsAsKey = ({ stays, leaves, called, joins }: Change): string => JSON.stringify([stays, leaves, called, joins]);
 
 function orUnreachable<T extends object>(ask: () => T): T | Unreachable {
   try {

@@ -1,4 +1,5 @@
 /** What the state keeps of a resource's update, whether it succeeded or failed. */
+import { memberKeys, membersInInputs, withMembers } from "../change/member-inputs.ts";
 import { editsOfStep, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import { filterKeys, sumOf } from "../collections.ts";
@@ -11,7 +12,17 @@ import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 const mostNamed = 20;
 
 /** Inputs that `check` adds about its plan and the leaving hosts. Only the first releases wrote `unfinished`. */
-export const leavingKeys = ["called", "logIns", "retired", "leaving", "begun", "due", "unfinished", "files"] as const;
+export const leavingKeys = [
+  "called",
+  "logIns",
+  "retired",
+  "leaving",
+  "begun",
+  "due",
+  "unfinished",
+  "files",
+  ...memberKeys,
+] as const;
 
 /** Outputs that every update writes anew. */
 const renewedKeys = new Set<string>([...leavingKeys, "notes", "pending", "unreachable", "record", "__provider"]);
@@ -67,7 +78,7 @@ interface StoppedRun {
   readonly record: object;
 }
 
-/** The error for the engine. It keeps the old list and the undone steps in the state for the next run's diff. */
+/** The error for the engine. It keeps the old lists and the undone steps in the state for the next run's diff. */
 export function failureForEngine(
   kind: ResourceKind,
   text: string,
@@ -77,7 +88,7 @@ export function failureForEngine(
   // a failed create leaves no resource behind: nothing is remembered, and the next run creates it again
   if (!(kind.list in olds)) return new Error(message);
   const properties = {
-    ...keptOutputs(kind, news, olds),
+    ...withMembers(keptOutputs(kind, news, olds), { out: membersInInputs(olds).out }),
     [kind.list]: olds[kind.list],
     ...kind.remember?.(records, olds),
     pending: left.length > 0 ? left.map(stepLabel) : [`prove ${kind.type}`],

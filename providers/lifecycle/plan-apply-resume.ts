@@ -7,11 +7,14 @@ import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
 import { withoutSucceeded } from "../change/declared-hosts.ts";
 import type { Judgement } from "../change/judgement.ts";
+import { membersInInputs, withMembers } from "../change/member-inputs.ts";
+import { isAtRest } from "../change/planner.ts";
 import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
+import { retiringHosts } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
 import { noDepartures } from "../preflight/list-of-masters/departures.ts";
@@ -45,7 +48,7 @@ import {
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
-import { changeToCheck, plannedLeaving, rememberedLeaving } from "./who-leaves.ts";
+import { changeToCheck, plannedChange, rememberedLeaving } from "./who-leaves.ts";
 
 /** Seconds for which an update reuses facts. Each file is compared once more right before it is edited. */
 const secondsJustSeen = 15;
@@ -116,13 +119,13 @@ export class Lifecycle {
       // a host that has left can no longer be asked for its other names
       Object.assign(inputs, rememberedOfHosts(change, olds), kind.carry?.(world, change, news, olds));
       session.learn(kind.learns?.(inputs, session.learnt) ?? {});
-      const isDue = kind.always !== true || this.#isDue(olds, news);
+      const isDue = kind.always !== true || this.#isDue(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
       // a later resource has undone this one's work: a blocked drain puts server lines back
-      const again = kind.always !== true && !this.#isDue(olds, news) && Object.keys(change.leaves).length > 0;
+      const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(change);
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
       if (this.#isLast && preview === true) {
@@ -197,7 +200,7 @@ export class Lifecycle {
   }
 
   #changed(olds: Inputs, news: Inputs): boolean {
-    return [this.#kind.list, ...(this.#kind.also ?? [])].some(
+    return [this.#kind.list, "membersOut", ...(this.#kind.also ?? [])].some(
       (key) => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]),
     );
   }
@@ -213,13 +216,7 @@ export class Lifecycle {
   async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    const wanted = changeFromInputs(
-      kind,
-      session.settings,
-      news,
-      olds,
-      plannedLeaving(kind, session.learnt, news, olds),
-    );
+    const wanted = plannedChange(kind, session, news, olds);
     const record = structuredClone((olds["record"] ?? {}) as Record<string, { at: string; steps: object[] }>);
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
     let steps: Step[] = [];
@@ -242,7 +239,7 @@ export class Lifecycle {
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
       this.#pages.begun();
       const note = (step: Step, took: string) => {
-        addToRetirements(record, kind, Object.keys(wanted.leaves), step, took);
+        addToRetirements(record, kind, retiringHosts(wanted), step, took);
         this.#pages.done(this.#label(news), step);
       };
       const look = async () => {
@@ -265,7 +262,7 @@ export class Lifecycle {
         throw new Error(
           `the steps were carried out and the hosts still show undone: ${failed.map(stepLabel).join("; ")}`,
         );
-      const isDue = Object.keys(wanted.leaves).length > 0 && this.#isDue(olds, news);
+      const isDue = !isAtRest(wanted) && this.#isDue(olds, news);
       const unanswered = Object.entries(kind.unanswered?.(after.world) ?? {}).filter(
         ([host]) => isDue || host in textMapIn(olds["left"]),
       );
@@ -293,7 +290,7 @@ export class Lifecycle {
       for (const retirement of Object.values(record)) retirement.at ||= at;
       return {
         ...keptOutputs(kind, news, olds),
-        ...(await this.#facts(after.world, after.change, news)),
+        ...(await this.#facts(after.world, after.change, news, olds)),
         ...kind.remember?.(progress.records, olds),
         ...(kind.unanswered === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
@@ -313,9 +310,9 @@ export class Lifecycle {
   }
 
   /** After an error the outputs keep their last values: a bug here is reported, and must not stop a retirement. */
-  async #facts(world: World, change: Change, inputs: Inputs): Promise<Outputs> {
+  async #facts(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
-      return this.#kind.facts?.(world, change, inputs) ?? {};
+      return this.#kind.facts?.(world, change, inputs, before) ?? {};
     } catch (error) {
       if (!(error instanceof Refusal)) await this.#tellFault(inputs, error);
       return {};
@@ -334,7 +331,13 @@ export class Lifecycle {
       const kind = this.#kind;
       const session = this.#session();
       // who left is remembered, and nothing is planned for it
-      const wanted = changeFromInputs(kind, session.settings, props, {}, {});
+      const wanted = changeFromInputs(
+        kind,
+        session.settings,
+        withMembers(props, { out: membersInInputs(props).out }),
+        {},
+        {},
+      );
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
@@ -349,7 +352,7 @@ export class Lifecycle {
       const unreachable = [...Object.entries(world.hosts), ...Object.entries(world.balancers)].flatMap(
         ([name, facts]) => ("unreachable" in facts ? [`${name}: ${facts.unreachable}`] : []),
       );
-      const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props);
+      const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props, props);
       const carried = kind.carry?.(world, change, props, props) ?? {};
       return {
         ...filterKeys(props, (key) => key !== "notes"),

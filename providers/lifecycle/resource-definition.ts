@@ -53,7 +53,7 @@ export interface ResourceKind {
   /** What later resources of the run have to know of its inputs. */
   learns?(inputs: Inputs, learnt: LearntFacts): Partial<LearntFacts>;
   /** Facts for the outputs; undefined facts keep their last known value. */
-  facts?(world: World, change: Change, inputs: Inputs): Outputs;
+  facts?(world: World, change: Change, inputs: Inputs, before?: Outputs): Outputs;
   /** What the records of the steps become among the outputs. */
   remember?(records: readonly { step: Step; record: object }[], before: Outputs): Outputs;
   /** Which of the files in its outputs are gone or altered; one line each. */

@@ -6,12 +6,12 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import type { ClusterProof } from "../cluster-proof/plan.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { hasRole, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
 import { standingNow } from "../pages/cluster-standing.ts";
 import { planDocument } from "../pages/document.ts";
 import { endPage } from "../pages/end-page.ts";
 import { roundDuration } from "../pages/layout.ts";
-import { type Plan, type PlannedPart, leftUndone, neverAgain, outlineOf } from "../pages/outline.ts";
+import { type Plan, type PlannedPart, leavingNow, leftUndone, neverAgain, outlineOf } from "../pages/outline.ts";
 import { planHash } from "../pages/plan-hash.ts";
 import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
@@ -158,7 +158,11 @@ export class RunPages {
   async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
     if (!this.log.hasEngine || this.#done.length === 0) return;
     const page = endPage({
-      retired: Object.keys(change.leaves).filter((name) => before !== undefined && name in before),
+      retired: retiringHosts(change).filter(
+        (name) => before !== undefined && leavingNow(change, before).includes(name),
+      ),
+      outOfEtcd: leavingMembers(change).filter((name) => hasRole(change.stays, name, "master")),
+      joined: change.joins ?? [],
       adopted: before === undefined ? stayingMasters(change) : [],
       steps: this.#done.length,
       seconds: (Date.now() - this.#since) / 1000,

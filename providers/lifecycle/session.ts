@@ -7,7 +7,7 @@ import { ownLogInOf } from "../change/log-ins.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { withFirstSeen } from "../openshift/cluster/before.ts";
 import type { HostAddresses, Unreachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { leavingMasters, leavingMembers, withRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { armFaults } from "../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
@@ -123,7 +123,12 @@ export class Session {
       throw error;
     });
     await lock.prove();
-    await this.record.begin({ leaves: Object.keys(leaves), stays: Object.keys(masters) });
+    const members = leavingMembers({ leaves });
+    await this.record.begin({
+      leaves: leavingMasters({ leaves }),
+      stays: Object.keys(masters),
+      ...(members.length > 0 && { members }),
+    });
   }
 
   /** Runs a step on a host, and forgets the facts that it outdates. An orphaned provider never ends within it. */

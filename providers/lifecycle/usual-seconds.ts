@@ -19,6 +19,7 @@ const measuredSeconds: Partial<Record<Step["do"], number>> = {
   "disable-manifest": 11,
   "stop-leader": 10,
   "remove-member": 8,
+  "join-member": 20,
   "restart-master": 20,
   "restart-flannel": 2,
   "await-endpoints": 5,

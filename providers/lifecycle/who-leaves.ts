@@ -1,9 +1,17 @@
 /** Which hosts leave in a run: Preflight decides it from the facts, and all other resources follow. */
 import { removalPlansFor } from "../chain.ts";
 import type { LearntFacts } from "../change/learnt.ts";
+import {
+  type MemberChanges,
+  joinCandidates,
+  membersInInputs,
+  withMembers,
+  withMissedMembers,
+} from "../change/member-inputs.ts";
 import type { Change } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { addressesOf } from "../openshift/host/roles.ts";
+import { withRole } from "../openshift/host/roles.ts";
 import { type Departures, noDepartures } from "../preflight/list-of-masters/departures.ts";
 import type { Settings } from "../settings.ts";
 import {
@@ -30,15 +38,18 @@ export async function changeToCheck(
   const missing = undeclaredSince(kind, olds, declared);
   if (kind.departures === undefined) {
     const leaving = leavingForKind(kind, departures, settings, missing);
-    return { asked: changeFromInputs(kind, settings, news, olds, leaving), departures };
+    const members = membersForKind(kind, departures?.members, settings, olds);
+    return { asked: changeFromInputs(kind, settings, withMembers(news, members), olds, leaving), departures };
   }
+  const { out, begun: begunMembers } = membersInInputs(olds);
+  const joins = joinCandidates({ masters: addressesOfInput(olds[kind.list]), out, begun: begunMembers }, settings);
   const begun = withoutHosts(begunRetirements(olds), { ...declared, ...missing });
-  const all = changeFromInputs(kind, settings, news, olds, { ...begun, ...missing });
+  const all = changeFromInputs(kind, settings, withMembers(news, { out, joins }), olds, { ...begun, ...missing });
   const asks = kind.list in olds ? [] : (["undeclared"] as const);
   const { world, change } = await session.look(all, new Set(Object.keys(begun)), asks);
   const judged = kind.departures(world, change, olds);
   return {
-    asked: changeFromInputs(kind, settings, news, olds, judged.leaves),
+    asked: changeFromInputs(kind, settings, withMembers(news, judged.members ?? {}), olds, judged.leaves),
     departures: { ...judged, open: judged.isOpen ? withoutHosts(begun, judged.over) : {} },
   };
 }
@@ -62,8 +73,34 @@ function leavingForKind(
   return Object.fromEntries(all.filter(([name]) => isMeant(name)));
 }
 
-/** The hosts that leave in an update: those of the shown plan. A backup or report that failed is made up for. */
-export function plannedLeaving(
+/** @param judged undefined where Preflight was left out of the run */
+function membersForKind(
+  kind: ResourceKind,
+  judged: MemberChanges | undefined,
+  settings: Settings,
+  olds: Inputs,
+): Partial<MemberChanges> {
+  const { out } = membersInInputs(olds);
+  if (judged === undefined) return { out };
+  return kind.list in olds
+    ? withMissedMembers(judged, { masters: addressesOfInput(olds[kind.list]), out }, settings)
+    : judged;
+}
+
+/** The change of an update: that of the shown plan. A backup or report that failed is made up for. */
+export function plannedChange(
+  kind: ResourceKind,
+  { settings, learnt }: Pick<Session, "settings" | "learnt">,
+  news: Inputs,
+  olds: Outputs,
+): Change {
+  const shown = membersInInputs(news);
+  const members = kind.always === true ? membersForKind(kind, shown, settings, olds) : shown;
+  return changeFromInputs(kind, settings, withMembers(news, members), olds, plannedLeaving(kind, learnt, news, olds));
+}
+
+/** The masters that leave in an update. */
+function plannedLeaving(
   kind: ResourceKind,
   { departures = noDepartures }: LearntFacts,
   news: Inputs,
@@ -78,10 +115,16 @@ export function plannedLeaving(
 export function rememberedLeaving(
   kind: ResourceKind,
   { departures }: LearntFacts,
-  { leaves, retired = {} }: Change,
+  { leaves, retired = {}, membersOut = {}, joins = [] }: Change,
 ): Inputs {
-  const leaving = addressesOf(leaves);
-  if (Object.keys(retired).length === 0) return {};
+  const leaving = withRole(leaves, "master");
+  const isJudge = kind.departures !== undefined;
+  const members = {
+    out: membersOut,
+    leaves: filterKeys(leaves, (name) => !(name in leaving)),
+    joins,
+    begun: (isJudge ? departures?.members?.begun : undefined) ?? [],
+  };
   const begun = { ...departures?.open, ...leaving };
-  return { retired, leaving, ...(kind.departures === undefined ? {} : { begun }) };
+  return withMembers(Object.keys(retired).length === 0 ? {} : { retired, leaving, ...(isJudge && { begun }) }, members);
 }

@@ -4,7 +4,7 @@ import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { destroyableCredentials } from "../retirement-report/credential-table.ts";
 
@@ -35,7 +35,7 @@ function backupStep(host: string, world: World, change: Change): Step {
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, keep, encrypt } = change.settings.backup;
   // credentials are destroyed only if an archive holds them, so they are backed up too
-  const destroyed = change.settings.credentials === "destroy" && host in change.leaves;
+  const destroyed = change.settings.credentials === "destroy" && hasRole(change.leaves, host, "master");
   const files = destroyed
     ? destroyableCredentials(host, directory).flatMap((credential) => credential.files ?? [])
     : [];

@@ -1,9 +1,11 @@
 /** Plans the edits of the staying masters' configuration, and their restarts. */
+import { clientUrlBeside } from "../change/joining.ts";
 import {
   fileEditStep,
+  fileWithJoining,
   fileWithoutLeaving,
+  isAtRest,
   nobodyEverLeft,
-  nobodyLeaves,
   stayingMasterFacts,
 } from "../change/planner.ts";
 import { faultOnMaster } from "../change/read-back.ts";
@@ -11,11 +13,18 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
-import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { allWithRole, stayingMasters } from "../openshift/host/roles.ts";
-import { clientUrls, dropMaster, dropNoProxy, isEtcdUrl, masterCountOf } from "../openshift/master/config.ts";
+import { allWithRole, leavingAs, stayingMasters } from "../openshift/host/roles.ts";
+import {
+  addClientUrl,
+  clientUrls,
+  dropMaster,
+  dropNoProxy,
+  isEtcdUrl,
+  masterCountOf,
+} from "../openshift/master/config.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Unanswered, unlessRefused } from "../text/refusal.ts";
@@ -56,13 +65,12 @@ export const planMasterConfig: Planner = (world, change) => {
     const { masterConfig, masterEnv } = facts.files;
     if (masterConfig === undefined)
       throw new Unanswered(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
-    const config = fileWithoutLeaving(host, masterConfig, change, (text, name) => {
-      const after = dropMaster(text, identityOf(name, change), count, otherHostsThan(name, change));
-      return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
-    });
+    const config = configStep(host, masterConfig, world, change);
     const env =
       masterEnv &&
-      fileWithoutLeaving(host, masterEnv, change, (text, name) => dropNoProxy(text, identityOf(name, change)));
+      fileWithoutLeaving(host, masterEnv, leavingAs(change, "master"), (text, name) =>
+        dropNoProxy(text, identityOf(name, change)),
+      );
     const changed = config !== undefined || env !== undefined;
     // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
     const isOld =
@@ -91,11 +99,11 @@ export const planMasterConfig: Planner = (world, change) => {
     });
     // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
     const out =
-      around.length > 0 ? [] : balancers.filter((name) => isOutOfPool(world, change, name, host, nobodyLeaves(change)));
+      around.length > 0 ? [] : balancers.filter((name) => isOutOfPool(world, change, name, host, isAtRest(change)));
     const title = `put ${host} back into the pools`;
     const back = out.map((balancer): Step => ({ do: "put-back", host: balancer, balancer, node, title }));
     const steps = [
-      ...(config ? [fileEditStep(host, config.edit, describeConfigEdit(config.edit, config.names), config.names)] : []),
+      ...(config ? [config] : []),
       ...(env ? [fileEditStep(host, env.edit, `take ${env.names.join(", ")} out of NO_PROXY`, env.names)] : []),
       ...(isOld ? [restart()] : []),
     ];
@@ -105,11 +113,29 @@ export const planMasterConfig: Planner = (world, change) => {
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
+function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
+  const cleared = fileWithoutLeaving(host, file, change, (text, name) => {
+    const after = dropMaster(
+      text,
+      identityOf(name, change),
+      stayingMasters(change).length,
+      otherHostsThan(name, change),
+    );
+    return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
+  });
+  if (cleared) return fileEditStep(host, cleared.edit, describeConfigEdit(cleared.edit, cleared.names), cleared.names);
+  const edit = fileWithJoining(host, file, change, (text, name) => {
+    const url = clientUrlBeside(clientUrls(text), name, world, change);
+    return url === undefined ? text : addClientUrl(text, url);
+  });
+  return edit && fileEditStep(host, edit, `put ${(change.joins ?? []).join(", ")} into etcdClientInfo.urls`, []);
+}
+
 /** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
 export const mastersOutOfPools = (world: World, change: Change): string[] =>
   stayingMasters(change).flatMap((host) => {
     const out = haproxyNames(change).filter((name) =>
-      unlessRefused(() => isOutOfPool(world, change, name, host, nobodyLeaves(change))),
+      unlessRefused(() => isOutOfPool(world, change, name, host, isAtRest(change))),
     );
     return out.length === 0
       ? []

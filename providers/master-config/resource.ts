@@ -7,6 +7,7 @@ import type { Change, World } from "../change/world.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
+import { leavingMasters } from "../openshift/host/roles.ts";
 import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { restartMaster } from "./apply-restart-api.ts";
 import { apiNotServing, planMasterConfig } from "./plan.ts";
@@ -34,7 +35,7 @@ export const masterConfig = {
 } satisfies ResourceKind;
 
 /** While a master that leaves leads the controllers, nobody knows who will after it. */
-function leaderNote({ cluster }: World, { leaves }: Change): string {
+function leaderNote({ cluster }: World, change: Change): string {
   const leases = isReachable(cluster) ? cluster.controllers : {};
-  return Object.keys(leaves).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";
+  return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";
 }

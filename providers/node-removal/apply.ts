@@ -1,24 +1,9 @@
-/** The node service of a leaving host goes off, then its Node is deleted, and stays away. */
+/** The Node of a leaving host is deleted, and stays away. */
 import { type StepContext, hostOfChange, lookAtCluster, ocAsAdmin } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
-import { sh } from "../text/quote.ts";
-
-/** Stopped and disabled, and read back: `systemctl` says success for units that start again at once. */
-export async function stopNodeService(
-  context: StepContext,
-  { host: name, unit }: Step<"stop-node-service">,
-): Promise<void> {
-  const host = hostOfChange(context, name);
-  const service = `${unit}.service`;
-  await host.run(sh`systemctl disable --now ${service} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
-  const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
-  const { stdout } = await host.ask(sh`systemctl is-active ${service}; systemctl is-enabled ${service}`, options);
-  if (/^(active|activating|enabled)$/m.test(stdout))
-    throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
-}
 
 /** A host's Node must outlive its etcd member: a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {

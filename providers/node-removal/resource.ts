@@ -2,9 +2,10 @@
  * The Node objects of masters: the leaving host's node service is stopped and disabled, then its Node deleted, and
  * proved to stay away. delete forgets.
  */
+import { disableService } from "../change/apply-context.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { hostsInBrief } from "../pages/outline.ts";
-import { deleteNode, stopNodeService } from "./apply.ts";
+import { deleteNode } from "./apply.ts";
 import { planNodeRemoval } from "./plan.ts";
 
 export const nodeRemoval = {
@@ -17,5 +18,8 @@ export const nodeRemoval = {
     return { what: "node", on: `${hostsInBrief(nodes, change)}: node service off, Node deleted` };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
-  actions: { "stop-node-service": { apply: stopNodeService }, "delete-node": { apply: deleteNode } },
+  actions: {
+    "stop-node-service": { apply: (context, { host, unit }) => disableService(context, host, unit) },
+    "delete-node": { apply: deleteNode },
+  },
 } satisfies ResourceKind;

@@ -3,18 +3,23 @@ import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { hasRole, stayingMasters } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
-  if (leaving.length === 0) return standingNow(world, change);
+  const { joins = [] } = change;
+  if (leaving.length + joins.length === 0) return standingNow(world, change);
   const stay = stayingMasters(change).length;
   const etcd = etcdNow(world, change);
-  const masters = `masters ${stay + leaving.length} → ${stay}`;
+  const go = leaving.filter((name) => hasRole(change.leaves, name, "master")).length;
+  const masters = go === 0 ? `masters ${stay}, as before` : `masters ${stay + go} → ${stay}`;
   if (etcd === undefined) return masters;
-  const after = etcd.filter(({ name }) => !(name in change.leaves));
+  const after = [
+    ...etcd.filter(({ name }) => !(name in change.leaves) && !joins.includes(name)),
+    ...joins.map(() => ({ started: true, healthy: true, learner: false })),
+  ];
   // only healthy members count: a dead one has failed already
   const [was, is] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
   const compared = was === is ? "as before" : `${mayFail(was)} before`;

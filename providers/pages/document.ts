@@ -1,11 +1,11 @@
 /** A plan as a document with every detail, for programs and for whoever approves it. */
 import { z } from "zod";
 import { diffInStep, editsOfStep } from "../change/show.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { leavingAs, leavingMembers, withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { etcdNow } from "./cluster-standing.ts";
-import { type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, goingBackTakes, leavingNow, neverAgain, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 
 const anyText = z.string();
@@ -46,11 +46,17 @@ export const planSchema = z
     title: anyText,
     standing: anyText,
     seconds: anySeconds,
-    restoreFrom: z.number().int().optional().describe("From this part on, counted from 1, going back takes a restore"),
+    restoreFrom: z
+      .number()
+      .int()
+      .optional()
+      .describe("From this part on, counted from 1, going back takes a restore; a new member, where no master leaves"),
     cluster: z.object({
       balancers: anyTexts,
       masters: z.array(masterSchema),
       etcd: anyTexts.describe("Its other hosts"),
+      membersLeave: anyTexts.optional().describe("Hosts of which only the member of etcd leaves"),
+      membersJoin: anyTexts.optional().describe("Masters whose members are joined again"),
     }),
     parts: z.array(partSchema),
     accepted: anyTexts.describe("Names of the risks that were acknowledged"),
@@ -61,6 +67,12 @@ export const planSchema = z
 
 export type PlanDocument = z.infer<typeof planSchema>;
 export type StepDocument = z.infer<typeof stepSchema>;
+
+/** `; from step 6 on, going back takes a restore`; empty where no member is removed. */
+export const pointOfNoReturn = ({ restoreFrom, cluster }: PlanDocument): string =>
+  restoreFrom === undefined
+    ? ""
+    : `; from step ${restoreFrom} on, ${goingBackTakes(cluster.masters.some(({ leaves }) => leaves))}`;
 
 export function planDocument(plan: Plan, made: Date): PlanDocument {
   const outline = outlineOf(plan);
@@ -101,7 +113,8 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
 
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
   const members = etcdNow(world, change) ?? [];
-  const leaving = leavingNow(change, before);
+  const leaving = leavingNow(leavingAs(change, "master"), before);
+  const [membersLeave, membersJoin] = [leavingMembers(change), [...(change.joins ?? [])]];
   const masters = {
     ...withRole(change.stays, "master"),
     ...Object.fromEntries(leaving.map((name) => [name, change.leaves[name]?.address ?? ""])),
@@ -114,5 +127,7 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
       return { name, address, leaves: leaving.includes(name), etcd };
     }),
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
+    ...(membersLeave.length > 0 && { membersLeave }),
+    ...(membersJoin.length > 0 && { membersJoin }),
   };
 }

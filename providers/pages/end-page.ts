@@ -7,6 +7,9 @@ export interface RunEnd {
   /** Names: who left by this run, who was adopted. */
   readonly retired: readonly string[];
   readonly adopted: readonly string[];
+  /** Masters whose members left etcd, and those whose members joined it again. */
+  readonly outOfEtcd?: readonly string[];
+  readonly joined?: readonly string[];
   readonly steps: number;
   readonly seconds: number;
   /** How masters, etcd and load balancers stand now. */
@@ -27,12 +30,13 @@ const mostShown = 2;
 
 export function endPage(end: RunEnd): string {
   const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = end;
-  const who =
-    retired.length > 0
-      ? `${retired.join(", ")} ${retired.length === 1 ? "is" : "are"} retired`
-      : adopted.length > 0
-        ? `${countedNoun(adopted.length, "master")} adopted`
-        : "mended what had changed";
+  const done = [
+    ...inState(retired, "retired"),
+    ...inState(end.outOfEtcd ?? [], "out of etcd"),
+    ...inState(end.joined ?? [], "in etcd again"),
+  ];
+  const otherwise = adopted.length > 0 ? `${countedNoun(adopted.length, "master")} adopted` : "mended what had changed";
+  const who = done.join("; ") || otherwise;
   const named = reports.flatMap((report) => report.stillNamed);
   const behind = Object.entries(leftBehind).map(([host, why]) => `${host}: ${why}`);
   return [
@@ -45,6 +49,9 @@ export function endPage(end: RunEnd): string {
     ...labelledItems("left to you", [...firstItems(named, `\`${reportCommand}\``), ...credentialsIn(reports)]),
   ].join("\n");
 }
+
+const inState = (names: readonly string[], state: string): string[] =>
+  names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
 
 const reportCommand = "pulumi stack output report";
 

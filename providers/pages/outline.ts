@@ -4,7 +4,7 @@ import type { Step } from "../change/step.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { sumOf } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { leavingMasters, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
 import { standingAfter } from "./cluster-standing.ts";
 import { countedNoun, shortNames } from "./layout.ts";
 
@@ -52,7 +52,7 @@ export interface Outline {
   readonly standing: string;
   readonly parts: readonly OutlinePart[];
   readonly seconds: number;
-  /** Number of the part from which on going back takes a restore, from 1. */
+  /** Number of the part from which on going back takes a restore or a new member, from 1. */
   readonly restoreFrom: number | undefined;
   /** Names of the risks that are acknowledged, where they may matter. */
   readonly accepted: readonly string[];
@@ -69,17 +69,22 @@ export function outlineOf(plan: Plan): Outline {
     parts,
     seconds: sumOf(parts, ({ seconds }) => seconds),
     restoreFrom: last < 0 ? undefined : last + 1,
-    accepted: leaving.length === 0 ? [] : change.settings.acknowledge,
+    accepted: leaving.length === 0 && change.joins === undefined ? [] : change.settings.acknowledge,
   };
 }
 
-/** The hosts that leave by this change, without those that left earlier. */
-export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] =>
-  Object.keys(change.leaves).filter((name) => before === undefined || name in before);
+export const goingBackTakes = (mastersLeave: boolean): string =>
+  `going back takes ${mastersLeave ? "a restore" : "a new member"}`;
 
-/** A warning for each host that is gone: on its disk it is still a master. */
+/** The hosts that leave by this change, without those that left earlier. */
+export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] => [
+  ...leavingMasters(change).filter((name) => before === undefined || name in before),
+  ...leavingMembers(change),
+];
+
+/** A warning for each master that is gone: on its disk it is still a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
-  Object.keys(change.leaves)
+  leavingMasters(change)
     .filter((name) => isAcceptedGone(name, world, change))
     .map(
       (name) =>
@@ -98,8 +103,16 @@ export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "bef
 }
 
 function headline({ change, before }: Plan, leaving: readonly string[]): string {
-  if (leaving.length > 0)
-    return `Retire ${leaving.map((name) => `${name} (${change.leaves[name]?.address ?? ""})`).join(", ")}`;
+  const named = (name: string): string => `${name} (${(change.leaves[name] ?? change.stays[name])?.address ?? ""})`;
+  const retiring = leaving.filter((name) => retiringHosts(change).includes(name));
+  const asWhat = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
+  const out = leaving.filter((name) => !retiring.includes(name));
+  const all = [
+    ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
+    ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
+    ...(change.joins ?? []).map((name) => `Join ${named(name)} to etcd again`),
+  ];
+  if (all.length > 0) return all.join(". ");
   const stays = stayingMasters(change);
   if (before === undefined) return `Adopt ${countedNoun(stays.length, "master")}: nothing is changed but the backups`;
   const joined = stays.filter((name) => !(name in before));

@@ -1,6 +1,7 @@
 /** The whole change on one screen: what a preview shows last, right above the engine's question. */
+import { leavingMasters } from "../openshift/host/roles.ts";
 import { pageColumns, roundDuration, firstLines, labelledItems, wrapText } from "./layout.ts";
-import { type Plan, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, goingBackTakes, neverAgain, outlineOf } from "./outline.ts";
 
 const numberWidth = 4;
 const whatWidth = 14;
@@ -35,7 +36,7 @@ export function planPage(plan: Plan, footer?: string): string {
     ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
     "",
     `    ${standing}`,
-    `    about ${roundDuration(seconds)}${restoreFrom === undefined ? "" : ` · from ${restoreFrom} on, going back takes a restore`}`,
+    `    about ${roundDuration(seconds)}${restoreFrom === undefined ? "" : ` · from ${restoreFrom} on, ${goingBackTakes(leavingMasters(plan.change).length > 0)}`}`,
     "",
   ];
   const room = 35 - head.length - table.length - vital.length;

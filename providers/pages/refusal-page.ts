@@ -33,7 +33,7 @@ function acceptanceLines(missing: readonly string[], acknowledged: readonly stri
     "",
     ...gone.map(
       (name) =>
-        `\`host-gone:${name}\` is for a machine that is off for good: nothing is switched off there, and if it still runs, its API goes on answering as before.`,
+        `\`host-gone:${name}\` is for a machine that is off for good: nothing is switched off there, and if a master still runs, its API goes on answering as before.`,
     ),
     `To accept ${missing.length === 1 ? "this risk" : "these risks"}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml (docs/risks.md):`,
     "",

@@ -1,9 +1,9 @@
 /** Staying hosts that are broken. Each gets one refusal; other checks keep quiet about its consequences. */
-import { observedMembers, stayingEtcd } from "../change/members.ts";
-import type { Change, World } from "../change/world.ts";
+import { hasMember, observedMembers, stayingEtcd } from "../change/members.ts";
+import { type Change, type World, memberDownRisk } from "../change/world.ts";
 import { type ObservedMember, decideRemovals } from "../openshift/etcd/quorum.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { isEtcdApart, withRole } from "../openshift/host/roles.ts";
+import { hasRole, isEtcdApart, withRole } from "../openshift/host/roles.ts";
 import { missingRisks, unlessRefused } from "../text/refusal.ts";
 
 /** By declared name. */
@@ -52,4 +52,14 @@ export function orRetireInstead(world: World, change: Change, before: HostAddres
   const risks = [...missingRisks(reasonsWith([])), ...gone].map((risk) => `\`${risk}\``);
   const accepted = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
   return `, or${gone.length === 0 ? "" : ", if the machine is lost for good,"} retire ${some.join(" and ")} instead${accepted}`;
+}
+
+/** Follows a sentence that says "repair it": how to go on without a host's member. Empty where etcd has none of it. */
+export function orWithoutMember(name: string, world: World, change: Change): { text: string; risks: string[] } {
+  if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
+  const out = hasRole(change.stays, name, "master")
+    ? "`etcd: false` in its line takes the member alone out"
+    : `deleting its line retires it${isReachable(world.hosts[name]) ? "" : `, which asks for \`host-gone:${name}\``}`;
+  const risk = memberDownRisk(name);
+  return { text: `. To go on meanwhile, acknowledge \`${risk}\`; ${out}`, risks: [risk] };
 }

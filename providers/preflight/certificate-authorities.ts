@@ -3,6 +3,7 @@ import {
   type Custody,
   authorityDetails,
   authorityLost,
+  changeForAuthority,
   custodyOf,
   doubledAuthorities,
   keepersOf,
@@ -12,12 +13,14 @@ import { type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
+import { hasRole } from "../openshift/host/roles.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
 import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
 
 /** Without an authority no node or member can ever be added, so its loss is a risk to acknowledge. */
-export const checkAuthorities: PreflightCheck = (world, change) => {
+export const checkAuthorities: PreflightCheck = (world, whole) => {
   const judgements = (["openshift", "etcd"] as const).map((name) => {
+    const change = changeForAuthority(whole, name);
     const custody = custodyOf(world, change, name);
     return {
       refusals: [...refuseHandOver(world, change, custody), ...refuseLostAuthority(world, change, custody)],
@@ -32,8 +35,10 @@ export const checkAuthorities: PreflightCheck = (world, change) => {
 };
 
 /** Nobody has it any more, and a host that might have had it cannot be asked. */
-function refuseLostAuthority(world: World, change: Change, { name, held, holder }: Custody): Refusal[] {
+function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: Custody): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
+  // the first of [etcd] has it, and is to come back
+  if (name === "etcd" && change.down?.includes(order[0] ?? "") === true) return [];
   const { what } = authorityDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
   return Object.keys(change.leaves)
@@ -46,7 +51,7 @@ function refuseLostAuthority(world: World, change: Change, { name, held, holder 
         : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${authorityLost}\``;
       return new Refusal(
         isLocked ? "archive-encrypted" : "authority-lost",
-        `${host} cannot be asked and no master that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
+        `${host} cannot be asked and no ${hasRole(change.leaves, host, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
         { about: `${host} ${name}`, risks: isLocked ? [] : [authorityLost] },
       );
     });

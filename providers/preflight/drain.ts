@@ -14,13 +14,14 @@ import { nodeStanding, nodeStandingInWords } from "../node-drain/plan.ts";
 import { type StoredVolume, isStoragePod } from "../node-drain/stored-volumes.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 
 /** A host that is gone is not drained, but its bare pods are lost all the same. */
 export const checkDrains: PreflightCheck = (world, change) => {
-  const judgements = Object.keys(change.leaves).flatMap((name): Judgement[] => {
+  const judgements = Object.keys(withRole(change.leaves, "node")).flatMap((name): Judgement[] => {
     // a host that should answer and does not is refused already
     if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [];
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
@@ -145,7 +146,10 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
   refusals: Object.keys(change.leaves).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
-    if (facts.listeners.length === 0) return [];
+    const hasPods =
+      hasRole(change.leaves, name, "master") ||
+      (hasRole(change.leaves, name, "etcd") && facts.pods.includes("etcd.yaml"));
+    if (facts.listeners.length === 0 || !hasPods) return [];
     return new Refusal(
       "node-service-stopped",
       `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``,
@@ -160,7 +164,7 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
 export const checkStoredVolumes: PreflightCheck = (world, change) => {
   const { cluster, volumes = [] } = world;
   if (!isReachable(cluster)) return {};
-  const judgements = Object.keys(change.leaves).flatMap((name): Partial<Judgement>[] => {
+  const judgements = Object.keys(withRole(change.leaves, "node")).flatMap((name): Partial<Judgement>[] => {
     if (!cluster.nodes.some((node) => node.name === name) || isAcceptedGone(name, world, change)) return [];
     const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
     if ("unknown" in volumes) {

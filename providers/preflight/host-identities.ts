@@ -5,7 +5,8 @@ import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
+import { hostsOfMembers } from "../openshift/host/identity.ts";
+import { type ClusterHosts, allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
@@ -37,11 +38,13 @@ export const forgottenBalancerRisk = (name: string): string => `balancer-forgott
 
 /** Load balancers of earlier runs that are no longer declared; a renamed one is known by its machine id. */
 export function undeclaredBalancers(world: World, change: Change, known: RememberedHosts): string[] {
-  const { stays, leaves, retired = {}, settings } = change;
+  const { stays, leaves, retired = {}, membersOut = {}, settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
   return Object.keys(known).filter(
     (name) =>
-      ![withRole(stays, "master"), leaves, retired, settings.loadBalancers].some((hosts) => name in hosts) &&
+      ![withRole(stays, "master"), leaves, retired, membersOut, settings.loadBalancers].some(
+        (hosts) => name in hosts,
+      ) &&
       // a master had a member
       known[name]?.member === undefined &&
       !machines.has(known[name]?.machine),
@@ -66,7 +69,7 @@ const isTimeText = (value: unknown): value is string => typeof value === "string
 const isIdText = (value: unknown): value is string => typeof value === "string" && /^[0-9a-f]{1,64}$/.test(value);
 
 export function currentIdentities(world: World, change: Change): RememberedHosts {
-  const hosts = allWithRole(change, "master", "etcd");
+  const hosts = { ...allWithRole(change, "master"), ...hostsOfMembers(change) };
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const nodes = new Map(
     (isReachable(world.cluster) ? world.cluster.nodes : []).map(({ name, created = 0 }) => [name, created]),
@@ -124,12 +127,24 @@ export function identitiesToKeep(
       was[what] === undefined || isChangeAccepted(change, { what, name, is: is[what] }, acknowledged)
         ? (is[what] ?? was[what])
         : was[what];
-    const node = name in change.leaves ? (was.node ?? is.node) : (is.node ?? was.node);
-    const left = name in change.leaves ? (was.left ?? now) : was.left;
+    const isRetired = hasRole(change.leaves, name, "master");
+    const node = isRetired ? (was.node ?? is.node) : (is.node ?? was.node);
+    const left = isRetired ? (was.left ?? now) : was.left;
     return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node, left })];
   });
   return Object.fromEntries(kept);
 }
+
+/** A member that joins again has a new id, and a host of etcd that is declared again may be another machine too. */
+export const withoutReturningMembers = (
+  known: RememberedHosts,
+  out: ClusterHosts,
+  { joins = [], settings }: Change,
+): RememberedHosts =>
+  mapValues(known, (identity, name) => {
+    if (joins.includes(name)) return validIdentity({ ...identity, member: undefined });
+    return name in out && name in settings.etcd.hosts ? undefined : identity;
+  });
 
 /** A master that the last `up` did not have: what is known under its name is of one that left. */
 export const isNewMaster = (name: string, { stays }: Change, before: HostAddresses | undefined): boolean =>

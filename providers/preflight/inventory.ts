@@ -1,11 +1,12 @@
 /** The inventory must be understood and, at adoption, list every declared master. All else gives notes. */
+import { notesOnReturn } from "../ansible-inventory/plan-return.ts";
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { allWithRole, stayingMasters } from "../openshift/host/roles.ts";
+import { allWithRole, leavingMasters, stayingMasters, undeclaredLeaving } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryPlace } from "../openshift/inventory/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../openshift/inventory/files.ts";
 import { templatedHosts } from "../openshift/inventory/model/host-names.ts";
@@ -56,6 +57,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unread,
       ...hidden,
+      ...(change.joins === undefined ? [] : notesOnReturn(world, change)),
     ].map(there),
     ...ofAnsible,
   ];
@@ -105,7 +107,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
     ([group, { hosts }]) => group !== "ungrouped" && hosts.length === 0 && (groups.get(group)?.hosts.length ?? 0) > 0,
   );
   const hosts = allWithRole(change, "master");
-  const mentions = Object.keys(change.leaves).flatMap((name) => {
+  const mentions = undeclaredLeaving(change).flatMap((name) => {
     const { whole } = hostPatterns(name, identityOf(name, change).addresses, hosts);
     return after.files.flatMap(({ path, text }) => {
       const lines = linesNaming(text, whole);
@@ -118,7 +120,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
 
 /** A leaving host that the inventory has under no name may be hidden behind a template or in an unread file. */
 function hiddenHostNotes(all: Inventories, change: Change, before: HostAddresses): string[] {
-  const hidden = Object.keys(change.leaves).filter(
+  const hidden = leavingMasters(change).filter(
     (name) => name in before && namesInInventory(all, identityOf(name, change)).size === 0,
   );
   if (hidden.length === 0) return [];

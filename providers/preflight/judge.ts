@@ -7,11 +7,12 @@ import { type Judgement, type PreflightCheck, joinJudgements } from "../change/j
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { etcdHealth } from "../etcd-membership/health.ts";
 import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { leavingAs, withRole } from "../openshift/host/roles.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
 import { checkDrains, checkNodeServices, checkStoredVolumes } from "./drain.ts";
+import { checkJoins, checkMembersDown } from "./etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "./etcd/members.ts";
 import { checkQuorum } from "./etcd/quorum.ts";
 import { checkInventory } from "./inventory.ts";
@@ -21,7 +22,7 @@ import { checkAdoption, checkNodeNames } from "./list-of-masters/adopt-declared-
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
-import { checkEdits, checkNodes, checkUnmarkedNotes } from "./other-files.ts";
+import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "./other-files.ts";
 import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "./reaching-the-hosts/clocks.ts";
 import { checkLeavingHosts, checkStayingHosts, refuseCommonSilence } from "./reaching-the-hosts/unreachable.ts";
@@ -54,7 +55,7 @@ export function judgeChange(
     ...unknown,
     ...refuseTakenFromDeclared(change),
     ...refuseMixedUpAddresses(world, change),
-    ...refuseWrongAddresses(world, change, before),
+    ...refuseWrongAddresses(world, leavingAs(change, "master"), before),
     ...refuseAmbiguousNodes(world, change),
     ...refuseEtcdElsewhere(world, change),
     ...refuseAskingInVain(world, change),
@@ -68,6 +69,8 @@ export function judgeChange(
     checkUndeclaredMasters,
     checkQuorum,
     etcdHealth,
+    checkJoins,
+    checkMembersDown,
     checkAdoption,
     checkNodeNames,
     checkLoadBalancers,
@@ -80,6 +83,7 @@ export function judgeChange(
     checkAuthorities,
     checkInventory,
     checkNodes,
+    checkUndeclaredNodes,
     checkBackupRoom,
     checkEtcdEndpoints,
     checkEdits,
@@ -104,9 +108,11 @@ export function judgeChange(
 }
 
 /** A killed run may just have stopped etcd's leader. Until another is elected, any refusal may be due to that. */
-const isElectingLeader = (world: World, { stays, leaves }: Change): boolean =>
-  Object.keys(leaves).some((name) => ifReachable(world.hosts[name])?.disabledPods.includes("etcd.yaml")) &&
-  stayingMasters({ stays }).some((name) => ifReachable(world.hosts[name])?.etcd?.healthy === false);
+const isElectingLeader = ({ hosts }: World, { stays, leaves }: Change): boolean =>
+  Object.keys(leaves).some((name) => {
+    const facts = ifReachable(hosts[name]);
+    return facts?.disabledPods.includes("etcd.yaml") === true || facts?.etcdService?.enabled === false;
+  }) && Object.keys(withRole(stays, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */
 function runCheck(name: string, check: () => Partial<Judgement>): Partial<Judgement> {

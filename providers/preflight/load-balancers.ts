@@ -1,6 +1,6 @@
 /** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
-import { nobodyLeaves } from "../change/planner.ts";
+import { isAtRest } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { type Bind, bindInWords, bindsFor, isBoundAt } from "../openshift/haproxy/binds.ts";
 import type { FileEntry } from "../openshift/haproxy/edit.ts";
@@ -17,7 +17,7 @@ import {
 } from "../openshift/haproxy/switch.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { leavingMasters, stayingMasters } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
@@ -50,7 +50,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }
 
 /** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
-  nobodyLeaves(change)
+  isAtRest(change)
     ? []
     : Object.entries(change.settings.loadBalancers)
         .filter(([, entry]) => entry.kind === "command")
@@ -177,10 +177,10 @@ interface LoneServer {
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
   // the only master cannot leave its pools at all; the check of the quorum notes that
-  if (nobodyLeaves(change) || stayingMasters(change).length === 1 || change.settings.restart === "later") return [];
+  if (isAtRest(change) || stayingMasters(change).length === 1 || change.settings.restart === "later") return [];
   return Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     if (!isReachable(facts)) return [];
-    const leaving = Object.keys(change.leaves).map((name) => identityAtBalancer(facts, name, change));
+    const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
     return stayingMasters(change).flatMap((name) => {
       const node = identityAtBalancer(facts, name, change);
       const sections = unlessRefused(() => servedAlone(facts.config, node, leaving)) ?? [];

@@ -2,23 +2,25 @@
 import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
 import type { PreflightCheck } from "../change/judgement.ts";
-import { nobodyLeaves } from "../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { mastersAwaitingRestart } from "../master-config/plan.ts";
 import { describeRemainingLeader, leaseHolders } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
+import { hasRole, leavingMasters, retiringHosts } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { escapeControls } from "../text/quote.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
-  notes: Object.keys(change.leaves)
+  notes: retiringHosts(change)
     .filter((name) => isAcceptedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
       const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
+      if (!hasRole(change.leaves, name, "master"))
+        return `${name} is gone (${why}), as acknowledged, so this is skipped: the backup of its /etc/etcd, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
       const skipped = [
         "its backup",
         "its drain",
@@ -50,7 +52,7 @@ function skippedHandOver(world: World, change: Change, name: string): string {
 
 /** Who holds the controllers' lease; when that one leaves, another must hold it before the next step. */
 export const checkControllersLease: PreflightCheck = (world, change) => {
-  if (nobodyLeaves(change)) return {};
+  if (leavingMasters(change).length === 0) return {};
   const { cluster } = world;
   const leases = isReachable(cluster) ? cluster.controllers : {};
   const held = leaseHolders(leases);
@@ -62,7 +64,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       ],
     };
   }
-  const goes = Object.keys(change.leaves).find((name) => describeRemainingLeader(leases, name) !== undefined);
+  const goes = leavingMasters(change).find((name) => describeRemainingLeader(leases, name) !== undefined);
   const note =
     goes === undefined
       ? `the controllers' lease is held by ${held.join(" and ")}, which ${held.length === 1 ? "stays" : "stay"}`
@@ -76,7 +78,8 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const hosts = unlessRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
-  const gone = Object.keys({ ...change.retired, ...change.leaves });
+  const gone = Object.keys({ ...change.retired, ...change.membersOut, ...change.leaves });
+  if (gone.length === 0) return {};
   const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
   return {
     left: [

@@ -2,10 +2,17 @@
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { clusterPlans } from "../change/planner.ts";
 import { groupBy } from "../collections.ts";
+import { planFlannel } from "../flannel-network/plan.ts";
+import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole } from "../openshift/host/roles.ts";
-import { firstOfList } from "../text/quote.ts";
+import { allWithRole, withRole } from "../openshift/host/roles.ts";
+import { etcdConfReader } from "../openshift/master/facts.ts";
+import { countedNoun } from "../pages/layout.ts";
+import { hostsInBrief } from "../pages/outline.ts";
+import { escapeControls, firstOfList } from "../text/quote.ts";
+import { unlessRefused } from "../text/refusal.ts";
 import { unmarkedNotes } from "../text/shell-assignments.ts";
 import { acceptingLoneServers } from "./load-balancers.ts";
 
@@ -19,10 +26,35 @@ export const checkNodes: PreflightCheck = (world) => ({
   ),
 });
 
-/** Notes in etcd.conf that lack their `#`. Their text is not shown, since it may hold a secret. */
+/** Flannel is edited on declared hosts only. */
+export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
+  const steps = unlessRefused(() => planFlannel(world, change)) ?? [];
+  const gone = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
+  if (gone.length === 0 || !isReachable(world.cluster)) return {};
+  const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
+  const known = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
+  const others = world.cluster.nodes
+    .filter(
+      ({ name, address = "", addresses = [] }) =>
+        ![name, address, ...addresses].some((word) => known.has(canonicalAddress(word))),
+    )
+    .map(({ name }) => escapeControls(name));
+  if (others.length === 0) return {};
+  const nodes = `${countedNoun(others.length, "Node")} that nobody declares (${firstOfList(others, 3)})`;
+  return {
+    left: [
+      `flannel keeps the endpoint of ${hostsInBrief(gone, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
+    ],
+  };
+};
+
+/**
+ * Notes in etcd.conf that lack their `#`, where a shell reads it. Their text is not shown, since it may hold a secret.
+ */
 export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, { stays }) => {
   const places = Object.keys(withRole(stays, "etcd")).flatMap((host) => {
-    const notes = unmarkedNotes(ifReachable(hosts[host])?.files.etcdConf?.text ?? "");
+    const facts = ifReachable(hosts[host]);
+    const notes = facts && etcdConfReader(facts) === "shell" ? unmarkedNotes(facts.files.etcdConf?.text ?? "") : [];
     return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, some]) => {
       const lines = some.map(({ line }) => String(line));
       const effect = isHarmless ? "a shell tries it as a command and goes on" : "etcd's next start may fail on it";

@@ -2,38 +2,58 @@
  * The gate of the chain: asks everything, before anything changes, and refuses with every reason at once.
  * create/update touch nothing on the hosts. It never repairs.
  */
+import { rememberedHostNames } from "../change/host-names.ts";
+import { membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
+import type { Change } from "../change/world.ts";
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { type LastUp, identitiesInState, identitiesToKeep } from "./host-identities.ts";
+import { addressesOf } from "../openshift/host/roles.ts";
+import { mastersWithoutEtcd } from "../settings.ts";
+import { formerMemberNotes } from "./etcd/former-members.ts";
+import { type MembersBefore, judgeMemberChanges } from "./etcd/member-changes.ts";
+import { type LastUp, identitiesInState, identitiesToKeep, withoutReturningMembers } from "./host-identities.ts";
 import { judgeChange } from "./judge.ts";
 import { refuseDeclaredAgain } from "./list-of-masters/changed-list.ts";
 import { judgeDepartures, noDepartures } from "./list-of-masters/departures.ts";
 import { halfRetiredHosts } from "./list-of-masters/undeclared/verdicts.ts";
 
 /** @param before its masters, without those who have left for good */
-const lastUpIn = (olds: Inputs, before: HostAddresses | undefined): LastUp => ({
-  known: identitiesInState(olds["known"]),
+const lastUpIn = (olds: Inputs, before: HostAddresses | undefined, change: Change): LastUp => ({
+  known: withoutReturningMembers(identitiesInState(olds["known"]), membersInInputs(olds).out, change),
   before,
   acknowledged: Array.isArray(olds["acknowledge"]) ? olds["acknowledge"].map(String) : [],
 });
 const mastersInState = ({ masters }: Inputs): HostAddresses | undefined => masters as HostAddresses | undefined;
 
+const membersBefore = (olds: Inputs): MembersBefore => ({
+  ...membersInInputs(olds),
+  masters: mastersInState(olds),
+  etcdHosts: (olds["etcdHosts"] ?? {}) as HostAddresses,
+  known: identitiesInState(olds["known"]),
+  called: rememberedHostNames(olds["called"]),
+});
+
 export const preflight = {
   type: "Preflight",
   name: "preflight",
-  inputs: ({ acknowledge }) => ({ acknowledge }),
+  inputs: ({ acknowledge, etcd, masters }) => ({
+    acknowledge,
+    ...withoutEmpty({ etcdHosts: addressesOf(etcd.hosts), withoutEtcd: mastersWithoutEtcd({ masters }) }),
+  }),
   list: "masters",
-  also: ["acknowledge"],
+  also: ["acknowledge", "etcdHosts", "withoutEtcd"],
   asks: ["budgets", "volumes", "leftovers", "survey", "ansible", "git"],
   plan: () => [],
   departures: (world, change, olds) => {
     const before = mastersInState(olds);
-    return before === undefined
-      ? { ...noDepartures, leaves: halfRetiredHosts(world, change) }
-      : judgeDepartures(world, change, lastUpIn(olds, before));
+    const masters =
+      before === undefined
+        ? { ...noDepartures, leaves: halfRetiredHosts(world, change) }
+        : judgeDepartures(world, change, lastUpIn(olds, before, change));
+    return { ...masters, members: judgeMemberChanges(world, change, membersBefore(olds), masters.isOpen) };
   },
   judge: (world, change, before, olds) => {
-    const { known, acknowledged } = lastUpIn(olds, before);
+    const { known, acknowledged } = lastUpIn(olds, before, change);
     const again = refuseDeclaredAgain(world, change, before, {
       retired: (olds["retired"] ?? {}) as HostAddresses,
       known,
@@ -41,8 +61,9 @@ export const preflight = {
     if (again.length > 0) return { refusals: again, passing: [], notes: [] };
     return judgeChange(world, change, before, known, acknowledged);
   },
+  notes: formerMemberNotes,
   learns: (inputs) => ({ known: identitiesInState(inputs["known"]) }),
   carry: (world, change, _news, olds) => ({
-    known: identitiesToKeep(world, change, lastUpIn(olds, mastersInState(olds))),
+    known: identitiesToKeep(world, change, lastUpIn(olds, mastersInState(olds), change)),
   }),
 } satisfies ResourceKind;

@@ -10,6 +10,7 @@ import { Refusal } from "../text/refusal.ts";
 import { type Credential, destroyableCredentials } from "./credential-table.ts";
 import { objectionToDestroying } from "./destroy-objections.ts";
 import { type HashedFile, destroyFilesScript, hashedFiles, hashedFilesScript } from "./destroy-script.ts";
+import { retiredAs } from "./plan.ts";
 
 /** Different files that one command destroys. */
 const atOnce = 50;
@@ -28,7 +29,7 @@ export async function destroyCredentials(
   root = "",
 ): Promise<void> {
   const { session, change, say } = context;
-  const table = destroyableCredentials(name, change.settings.backup.directory);
+  const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
   const there = await filesThere(context, name, table, root);
   if (there.length === 0) {
     say(`${name}: none of the credentials that may be destroyed is there`);

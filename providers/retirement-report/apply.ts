@@ -3,23 +3,22 @@ import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { Unreachable } from "../openshift/host/facts.ts";
 import { askHost } from "../remote/host/host.ts";
-import { credentialTable } from "./credential-table.ts";
+import { type Credential, credentialsOf } from "./credential-table.ts";
 import { type CredentialFacts, credentialFacts, credentialsScript } from "./find-credentials.ts";
 import { type RetirementRecord, renderReport, retirementRecord } from "./record.ts";
 
 /** Never fails for the host: one that cannot be asked is reported as such. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
   const backupDirectory = context.change.settings.backup.directory;
+  const table = credentialsOf(step.host, backupDirectory, step.as);
   const record = retirementRecord({
     name: step.host,
     at: new Date().toISOString(),
     findings: step.findings,
     notSwept: step.notSwept,
-    seen:
-      step.gone === undefined
-        ? await lookForCredentials(context, step.host, backupDirectory)
-        : { unreachable: step.gone },
+    seen: step.gone === undefined ? await lookForCredentials(context, step.host, table) : { unreachable: step.gone },
     backupDirectory,
+    as: step.as,
     destroyed: step.destroyed === true,
   });
   for (const line of renderReport(step.host, record)) context.say(line);
@@ -29,9 +28,9 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
 function lookForCredentials(
   context: StepContext,
   name: string,
-  directory: string,
+  table: readonly Credential[],
 ): Promise<CredentialFacts | Unreachable> {
-  const table = credentialTable(name, directory);
+  if (table.length === 0) return Promise.resolve({ found: [], whole: true, openssl: true });
   const options = { what: "looking for credentials", deadline: 60, limit: 2 ** 20 };
   return askHost(hostOfChange(context, name), credentialsScript(table), options, (stdout) =>
     credentialFacts(stdout, table),

@@ -132,9 +132,28 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
 ];
 
+/** As what a host leaves. Of a `staying master` only the member does, and it keeps its credentials. */
+export type RetiredAs = "master" | "etcd" | "staying master";
+
+/** Of a host of etcd, only etcd's files and the backups count: the others belong to what it is besides. */
+export function credentialsOf(host: string, backupDirectory: string, as: RetiredAs = "master"): readonly Credential[] {
+  if (as === "staying master") return [];
+  const table = credentialTable(host, backupDirectory);
+  if (as === "master") return table;
+  const ofEtcd = (paths: readonly string[] = []) =>
+    paths.filter((path) => /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path));
+  return table
+    .map((credential) => ({
+      ...credential,
+      files: ofEtcd(credential.files),
+      folders: credential.lastUndo ? (credential.folders ?? []) : ofEtcd(credential.folders),
+    }))
+    .filter(({ files, folders }) => files.length + folders.length > 0);
+}
+
 /** What `credentials: destroy` may destroy: neither the last way back, nor keys to other hosts. */
-export const destroyableCredentials = (host: string, backupDirectory: string): readonly Credential[] =>
-  credentialTable(host, backupDirectory).filter(
+export const destroyableCredentials = (host: string, backupDirectory: string, as?: RetiredAs): readonly Credential[] =>
+  credentialsOf(host, backupDirectory, as).filter(
     (credential) => credential.lastUndo !== true && credential.opensOthers !== true,
   );
 

@@ -4,7 +4,7 @@ import { membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import type { MasterFacts } from "../openshift/master/facts.ts";
+import { type MasterFacts, hasEtcdService } from "../openshift/master/facts.ts";
 import { escapeControls } from "../text/quote.ts";
 
 export interface DestructionFacts {
@@ -68,7 +68,9 @@ function ofCluster(name: string, { world, change }: DestructionFacts): string | 
 
 const controlPlaneManifests = ["apiserver.yaml", "controller.yaml", "etcd.yaml"];
 
-function ofHost({ pods, listeners, nodeService }: MasterFacts): string | undefined {
+function ofHost(facts: MasterFacts): string | undefined {
+  const { pods, listeners, nodeService } = facts;
+  if (hasEtcdService(facts)) return "its etcd service is not off";
   const [manifest] = controlPlaneManifests.filter((file) => pods.includes(file));
   if (manifest !== undefined) return `${manifest} is still among its static pods`;
   if (listeners[0] !== undefined) return `something of its control plane still listens on port ${listeners[0].port}`;

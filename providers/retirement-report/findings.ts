@@ -10,7 +10,7 @@ import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
-import { hasRole } from "../openshift/host/roles.ts";
+import { hasRole, leavingAs, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { apiUrls } from "./leftovers/api-url.ts";
 import type { ObjectMention } from "./leftovers/cluster.ts";
@@ -18,15 +18,22 @@ import type { Asker, Finding, FindingOutcome } from "./leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "./leftovers/host-files.ts";
 import { objectAdvice, objectWords } from "./leftovers/objects.ts";
 import { type AdviceFacts, adviceFor, isKubeconfig } from "./leftovers/places.ts";
-import { type HostPatterns, hostPatterns, linesNaming } from "./leftovers/words.ts";
+import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "./leftovers/words.ts";
+
+/** It only leaves etcd, and is declared as something else or is a Node. */
+export const staysOtherwise = (name: string, { cluster }: World, { stays, leaves }: Change): boolean =>
+  !hasRole(leaves, name, "master") &&
+  (name in stays || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
 
 /** What is looked for, of each leaving host that is still visited. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
   const { stays, leaves, settings } = change;
   const others = Object.fromEntries(Object.keys({ ...stays, ...settings.loadBalancers }).map((name) => [name, ""]));
-  return Object.keys(leaves)
+  return Object.keys(withRole(leaves, "master", "etcd"))
     .filter((name) => name in world.hosts)
     .map((name) => {
+      if (staysOtherwise(name, world, change))
+        return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
       const alike = mapValues(leaves, (_host, other) => (other === name ? undefined : ""));
       return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
     });
@@ -50,6 +57,8 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     const servers = kubeconfigFindings(on, facts, words, change, forAdvice);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
+      // its own etcd.conf and manifest are kept for its return
+      if (leaving === on) return [];
       const place = { leaving, on, what: path };
       const word = words.get(leaving);
       const edit = editFor(plans, on, path);
@@ -76,11 +85,15 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   const inCluster = isReachable(leftovers.cluster)
     ? leftovers.cluster.named.map((mention) => objectFinding(mention, plans))
     : [];
+  const masters = leavingAs(change, "master");
   return [
-    ...inFiles,
-    ...apiNameFindings(leftovers, change, words),
+    // nobody loses the API by a host that only leaves etcd
+    ...inFiles.map(({ asks, ...finding }) =>
+      asks && finding.leaving in masters.leaves ? { ...finding, asks } : finding,
+    ),
+    ...apiNameFindings(leftovers, masters, words),
     ...inCluster,
-    ...nodeFindings(world, change, plans),
+    ...nodeFindings(world, masters, plans),
   ];
 }
 

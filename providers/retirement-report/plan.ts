@@ -2,10 +2,11 @@
 import type { Step } from "../change/step.ts";
 import type { Change, Planner } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { destroyableCredentials } from "./credential-table.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
+import { type RetiredAs, destroyableCredentials } from "./credential-table.ts";
 import { destroyCommands } from "./destroy-script.ts";
 import { unsearchedPlaces } from "./findings-in-words.ts";
-import { leftoverFindings } from "./findings.ts";
+import { leftoverFindings, staysOtherwise } from "./findings.ts";
 import type { Finding } from "./leftovers/finding.ts";
 
 declare module "../change/step.ts" {
@@ -18,6 +19,8 @@ declare module "../change/step.ts" {
       readonly gone: string | undefined;
       /** The step before has destroyed what it may. */
       readonly destroyed?: true;
+      /** Absent: as a master. */
+      readonly as?: RetiredAs;
     };
     /** The files are looked for when the step runs. */
     "destroy-credentials": object;
@@ -27,10 +30,12 @@ declare module "../change/step.ts" {
 /** Credentials are destroyed before the report, so that it lists what is left. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
-  return Object.keys(change.leaves).flatMap((host): Step[] => {
+  return Object.keys(withRole(change.leaves, "master", "etcd")).flatMap((host): Step[] => {
     const facts = world.hosts[host];
     const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
-    const destroys = change.settings.credentials === "destroy" && gone === undefined;
+    const destroys =
+      change.settings.credentials === "destroy" && gone === undefined && !staysOtherwise(host, world, change);
+    const as = retiredAs(host, change);
     const there = destroys ? "which credentials are left on it" : "which credentials are on it";
     return [
       ...(destroys ? [destruction(host, change)] : []),
@@ -41,19 +46,28 @@ export const planReport: Planner = (world, change) => {
         notSwept: unsearchedPlaces(world),
         gone,
         ...(destroys && { destroyed: true }),
-        title: `report who still names it, and ${gone === undefined ? there : "what must be assumed to be on it"}; nothing is changed`,
+        ...(as !== "master" && { as }),
+        title:
+          as === "staying master"
+            ? "report who still names its etcd; nothing is changed"
+            : `report who still names it, and ${gone === undefined ? there : "what must be assumed to be on it"}; nothing is changed`,
       },
     ];
   });
 };
 
-function destruction(host: string, { settings }: Change): Step {
-  const { directory, archive } = settings.backup;
+export function retiredAs(host: string, { stays, leaves }: Change): RetiredAs {
+  if (hasRole(leaves, host, "master")) return "master";
+  return hasRole(stays, host, "master") ? "staying master" : "etcd";
+}
+
+function destruction(host: string, change: Change): Step {
+  const { directory, archive } = change.settings.backup;
   return {
     do: "destroy-credentials",
     host,
     title: `destroy the credentials there that a verified archive in ${archive}/${host}/ here holds; ${directory}/${host}, /var/lib/etcd and ssh keys stay`,
-    commands: destroyCommands(destroyableCredentials(host, directory), undefined),
+    commands: destroyCommands(destroyableCredentials(host, directory, retiredAs(host, change)), undefined),
     notes: ["only what is there then, and only on the machine that left"],
   };
 }

@@ -2,7 +2,7 @@
 import { groupBy } from "../collections.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
-import { type Rotation, credentialTable, rotationAdvice } from "./credential-table.ts";
+import { type RetiredAs, type Rotation, credentialsOf, rotationAdvice } from "./credential-table.ts";
 import { destroyCommands } from "./destroy-script.ts";
 import type { CredentialFacts } from "./find-credentials.ts";
 import { findingsInWords } from "./findings-in-words.ts";
@@ -40,6 +40,8 @@ export interface RetirementRecord {
   readonly destroy: readonly string[];
   /** This run has destroyed what it may, and these are left. */
   readonly destroyed?: true;
+  /** Absent: as a master. */
+  readonly as?: RetiredAs;
 }
 
 export interface RetiredHost {
@@ -52,10 +54,11 @@ export interface RetiredHost {
   readonly backupDirectory: string;
   /** The step before has destroyed what it may. */
   readonly destroyed?: boolean;
+  readonly as?: RetiredAs | undefined;
 }
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
-  const { name, at, findings, notSwept, seen, backupDirectory, destroyed } = host;
+  const { name, at, findings, notSwept, seen, backupDirectory, destroyed, as } = host;
   const mended = (outcome: Finding["outcome"]) =>
     isLeftToPeople(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
   const split = (left: boolean) =>
@@ -63,13 +66,14 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
       findings.filter(({ outcome }) => isLeftToPeople(outcome) === left),
       mended,
     );
-  const table = credentialTable(name, backupDirectory);
+  const table = credentialsOf(name, backupDirectory, as);
   const common = {
     at,
     stillNamed: split(true),
     notMended: split(false),
     notSwept: notSwept.map((place) => escapeControls(place)),
     ...(destroyed === true && { destroyed }),
+    ...(as && { as }),
   };
   if (!isReachable(seen)) {
     const assumed = table.flatMap((of) =>
@@ -109,10 +113,11 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   const loud = record.notMended.map((place) => `STILL THERE: ${place}`);
   const still = [...loud, ...record.stillNamed];
   const lines = [
-    `${name} is retired. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
+    `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
     ...indented(still),
     ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
   ];
+  if (record.as === "staying master") return lines;
   if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
   else
     lines.push(

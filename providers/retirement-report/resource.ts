@@ -6,6 +6,7 @@
 import { proveCluster } from "../cluster-proof/apply.ts";
 import { planProof } from "../cluster-proof/plan.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import { retiringHosts } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { reportRetirement } from "./apply.ts";
@@ -19,7 +20,13 @@ export const retirementReport = {
   asks: ["leftovers"],
   plan: (world, change) => [...planProof(world, change), ...planReport(world, change)],
   brief: (steps, _world, change) => {
-    const leaving = Object.keys(change.leaves);
+    const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
+    if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
+    if (retiringHosts(change).length === 0)
+      return {
+        what: "report",
+        on: `Nodes and controllers; who still names the etcd of ${hostsInBrief(leaving, change)}`,
+      };
     const cleared = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
     const where = cleared.length === leaving.length ? "there" : `on ${hostsInBrief(cleared, change)}`;
     return {

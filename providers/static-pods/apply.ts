@@ -24,8 +24,15 @@ export async function disableManifest(
   manifest: string,
   port: number,
 ): Promise<void> {
+  await hostOfChange(context, name).run(moveManifestScript(manifest), {
+    what: `moving ${manifest} away`,
+    deadline: 30,
+  });
+  await waitUntilClosed(context, name, port);
+}
+
+export async function waitUntilClosed(context: StepContext, name: string, port: number): Promise<void> {
   const host = hostOfChange(context, name);
-  await host.run(moveManifestScript(manifest), { what: `moving ${manifest} away`, deadline: 30 });
   await waitForAnswer(context, `${name}: port ${port} closed`, 120, async () => {
     const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
     const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });

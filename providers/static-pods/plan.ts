@@ -5,7 +5,7 @@ import type { Change, Planner, World } from "../change/world.ts";
 import { type Leases, describeRemainingLeader } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { leavingMasters, withRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 
@@ -31,8 +31,8 @@ export function leaseNotHandedOver(
 }
 
 /** The leaving master that still leads the controllers, if any. */
-export const leavingLeader = (leases: Leases, { leaves }: Pick<Change, "leaves">): string | undefined =>
-  Object.keys(leaves).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
+export const leavingLeader = (leases: Leases, change: Pick<Change, "leaves">): string | undefined =>
+  leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
 /** All controllers go off before their leases are awaited, or another leaving master could take one; then the APIs. */
 export const planStaticPods: Planner = (world, change) => {

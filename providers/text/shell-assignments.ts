@@ -146,6 +146,20 @@ export function dropItems(text: string, assignment: Assignment, leaves: (item: s
   return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, left };
 }
 
+/** Adds an item behind the last one, within its quotes. @param item needs no quotes itself */
+export function appendItem(text: string, { end, value, pieces }: Assignment, item: string): string {
+  const at = end - (pieces.at(-1)?.quote.length ?? 0);
+  return `${text.slice(0, at)}${/(?:^|,)\s*$/.test(value) ? "" : ","}${item}${text.slice(at)}`;
+}
+
+/** Gives a key a value that needs no quotes: in its own place and quotes, or else on a new last line. */
+export function setValue(text: string, key: string, value: string): string {
+  const assignment = effectiveAssignment(text, key);
+  if (assignment === undefined) return `${text}${/(?:^|\n)$/.test(text) ? "" : "\n"}${key}=${value}\n`;
+  const quote = assignment.pieces[0]?.quote ?? "";
+  return text.slice(0, assignment.start) + quote + value + quote + text.slice(assignment.end);
+}
+
 /** Whether each character stays. A comma goes with the item before it, and none is left dangling at the end. */
 function keptCharacters(items: readonly string[], goes: readonly boolean[]): boolean[] {
   const lastKept = goes.lastIndexOf(false);

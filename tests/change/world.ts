@@ -597,13 +597,42 @@ function written(world: World, host: string, edit: FileReplacement): World {
 function rewritten(world: World, { before, after: text }: FileReplacement): World {
   if (!isReachable(world.inventory)) throw new Error("the inventory cannot be reached");
   const now = <T extends FileFacts>(file: T): T =>
-    file.path === before.path ? { ...file, ...fileFactsOf(file.path, text) } : file;
+    file.path === before.path ? { ...file, ...fileFactsOf(file.path, text), former: [before] } : file;
   const texts = new InventoryTexts(inventoryFiles(world.inventory).map(now));
   return { ...world, inventory: { ...world.inventory, texts } };
 }
 
 const led = (world: World, leaderId: string): World =>
   withEtcd(world, ({ status }) => ({ status: status && { ...status, leaderId } }));
+
+const withEtcdOff = (world: World, host: string): World =>
+  withMaster(world, host, ({ pods, disabledPods, listeners, etcdService }) => ({
+    ...(etcdService
+      ? { etcdService: { ...etcdService, active: false, enabled: false } }
+      : { pods: pods.filter((file) => file !== "etcd.yaml"), disabledPods: [...disabledPods, "etcd.yaml"] }),
+    listeners: listeners.filter(({ port }) => port !== 2379),
+    etcd: undefined,
+    etcdSeen: "nothing listens on port 2379",
+  }));
+
+const joinedMemberId = "1234567890abcdef";
+
+function joined(world: World, { host, joining, through }: Step<"join-member">): World {
+  const added = withEtcd(world, ({ members }) => {
+    const [like] = members;
+    const id = members.find(({ peerURLs }) => peerURLs.join() === joining.peerURLs.join())?.id ?? joinedMemberId;
+    const member = like && { ...like, id, name: joining.name, peerURLs: [...joining.peerURLs], started: true };
+    return { members: [...members.filter((other) => other.id !== id), ...(member ? [member] : [])] };
+  });
+  const other = added.hosts[through];
+  return withMaster(added, host, ({ pods, disabledPods, listeners }) => ({
+    pods: [...new Set([...pods, "etcd.yaml"])],
+    disabledPods: disabledPods.filter((file) => file !== "etcd.yaml"),
+    listeners: [...listeners, { port: 2379, since: probedAt }],
+    etcdData: true,
+    etcd: isReachable(other) ? other.etcd : undefined,
+  }));
+}
 
 /** The world once this step, and no later one, is done. */
 export function worldAfter(world: World, step: Step): World {
@@ -682,16 +711,12 @@ export function worldAfter(world: World, step: Step): World {
     }
     case "move-leader":
       return led(world, step.to);
-    case "stop-leader": {
-      const off = withMaster(world, step.host, (facts) => ({
-        pods: facts.pods.filter((file) => file !== "etcd.yaml"),
-        disabledPods: [...facts.disabledPods, "etcd.yaml"],
-        listeners: facts.listeners.filter(({ port }) => port !== 2379),
-        etcd: undefined,
-        etcdSeen: "nothing listens on port 2379",
-      }));
-      return led(off, etcdMemberIds.find((id) => id !== step.member) ?? "");
-    }
+    case "stop-leader":
+      return led(withEtcdOff(world, step.host), etcdMemberIds.find((id) => id !== step.member) ?? "");
+    case "stop-etcd-service":
+      return withEtcdOff(world, step.host);
+    case "join-member":
+      return joined(world, step);
     case "set-aside-data":
       return withMaster(world, step.host, { etcdData: false });
     case "remove-member":

@@ -393,7 +393,7 @@ describe("where etcd 3.2 leads and too few others are left, it is not stopped fi
     assert.equal(error?.name, "Refusal");
     assert.match(
       error.message,
-      /^refused, the etcd pod of master-3\.example\.com, which led, was not stopped .*master-0\.example\.com/,
+      /^refused, the etcd of master-3\.example\.com, which led, was not stopped .*master-0\.example\.com/,
     );
     assert.deepEqual(etcd.told, []);
   });

@@ -214,6 +214,7 @@ export class PlayedEtcd {
       step: (work: () => Promise<unknown>) => work(),
       permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
       look: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
+      hosts: () => Promise.resolve(this.world.hosts),
       host: (name: string, address: string) => {
         const run = (script: string, options: CommandOptions) =>
           Promise.resolve().then(() => ({ stderr: "", took: 1, ...this.run(name, script, options) }));

@@ -126,7 +126,7 @@ describe("a refusal", () => {
       refusalPage(provedRefusals(judgeChange(unreachable(world, name), change, before).refusals));
     assert.match(
       page("master-3.example.com"),
-      /is for a machine that is off for good: .* if it still runs, its API goes on .*\[host-gone:master-3\.example\.com\]$/s,
+      /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]$/s,
     );
     assert.doesNotMatch(page("master-1.example.com"), /openshift-masters:acknowledge/);
   });

@@ -366,7 +366,7 @@ describe("one thing wrong: one sentence (4→3)", () => {
     [
       "a member that is not healthy",
       withEtcd(world, { healthy: false, detail: "refused" }, master(1)),
-      /^the etcd member on master-1\.example\.com is not healthy \(refused\): .*; repair it first, or retire master-1\.example\.com instead$/,
+      /^the etcd member on master-1\.example\.com is not healthy \(refused\): .*; repair it first, or retire master-1\.example\.com instead\. To go on meanwhile, acknowledge `member-down:master-1\.example\.com`; `etcd: false` in its line takes the member alone out$/,
     ],
     [
       "etcd that cannot be asked",
@@ -686,7 +686,7 @@ describe("adoption", () => {
       fifth,
     );
     refused(found, [
-      /^master-4\.example\.com is declared and is not a member of etcd: scale up with openshift-ansible first, then `pulumi up` adopts it$/,
+      /^master-4\.example\.com is declared and is not a member of etcd: scale up with openshift-ansible first, then `pulumi up` adopts it; or, if its member was removed on purpose, write `etcd: false` into its line/,
       /^etcd on master-4\.example\.com cannot be asked/,
       /master-4.*has no Node object/,
       /192\.168\.55\.22 is not among the addresses/,

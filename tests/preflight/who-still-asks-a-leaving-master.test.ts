@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { withSeenNames } from "../../providers/change/host-names.ts";
 import type { World } from "../../providers/change/world.ts";
+import { asMembers } from "../../providers/openshift/host/roles.ts";
 import { apiCertificatePath } from "../../providers/openshift/master/certificates.ts";
 import { leavingPatterns } from "../../providers/retirement-report/findings.ts";
 import {
@@ -13,7 +14,8 @@ import {
   hostLeftovers,
   hostLeftoversScript,
 } from "../../providers/retirement-report/leftovers/host-files.ts";
-import { master, mastersOf, removalPlanOf, unreachable, withFile, withMaster } from "../change/world.ts";
+import { checkSettings } from "../../providers/settings.ts";
+import { master, masterAddress, mastersOf, removalPlanOf, unreachable, withFile, withMaster } from "../change/world.ts";
 import { PlayedHost } from "../openshift/played-host.ts";
 import { judgeInTexts as judge } from "./judged.ts";
 
@@ -43,8 +45,8 @@ async function judged(
   on: readonly string[] = staying,
   changed: (world: World) => World = (world) => world,
   acknowledge: readonly string[] = [],
+  { world, change } = removalPlanOf(4, [0], acknowledge),
 ) {
-  const { world, change } = removalPlanOf(4, [0], acknowledge);
   const known = withSeenNames(world, change);
   const root = `root-${(roots += 1)}`;
   for (const [path, text] of Object.entries(files)) host.file(`${root}${path}`, text);
@@ -190,4 +192,24 @@ describe("a kubelet that stays", () => {
       await server((world) => served(world, (n) => [m0, master(n)]), staying),
       staying.map((name) => `https://${name}:8443`),
     ));
+});
+
+it("a master that only leaves etcd may be asked on; what names its etcd is told", async () => {
+  const { world, change } = removalPlanOf(4, []);
+  const settings = checkSettings({
+    ...change.settings,
+    masters: { ...change.settings.masters, [m0]: { address: masterAddress(0), etcd: false } },
+  });
+  const files = {
+    [admin]: kubeconfig(m0),
+    "/etc/hosts": `${masterAddress(0)} ${m0}\n`,
+    "/etc/calico/calicoctl.cfg": `etcdEndpoints: https://${m0}:2379\n`,
+  };
+  const leaves = asMembers({ [m0]: masterAddress(0) });
+  const { refusals, left } = await judged(files, staying, undefined, [], {
+    world,
+    change: { ...change, settings, leaves },
+  });
+  assert.deepEqual(refusals, []);
+  assert.deepEqual(left, [`/etc/calico/calicoctl.cfg names ${m0} on 3 hosts (line 1)`]);
 });

@@ -1,12 +1,19 @@
 /**
- * `/etc/etcd/etcd.conf`, which a shell sources: reads values, and takes a removed member out of ETCD_INITIAL_CLUSTER
- * (`name=peerURL,…`). Only the line that takes effect changes; etcd needs no restart for it.
+ * `/etc/etcd/etcd.conf`: reads values, and takes a member out of ETCD_INITIAL_CLUSTER (`name=peerURL,…`) or puts one
+ * in. Only the line that takes effect changes; etcd needs no restart for it.
  */
+import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { dropItems, effectiveAssignment, itemsOf } from "../../text/shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, itemsOf, setValue } from "../../text/shell-assignments.ts";
+import { systemdAssignment } from "../../text/systemd-assignments.ts";
 import { canonicalAddress } from "../host/addresses.ts";
 
 const KEY = "ETCD_INITIAL_CLUSTER";
+
+const readers = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
+
+/** Who reads the file when etcd starts. */
+export type ConfReader = keyof typeof readers;
 
 /** One entry of ETCD_INITIAL_CLUSTER. A member with several peer URLs has several entries of one name. */
 export interface InitialMember {
@@ -15,7 +22,7 @@ export interface InitialMember {
 }
 
 /** A member as the cluster itself lists it. */
-export interface LeavingMember {
+export interface NamedMember {
   readonly name: string;
   readonly peerURLs: readonly string[];
 }
@@ -33,8 +40,8 @@ export function hostAndPort(url: string): { host: string; port: string } | undef
  * The entries of ETCD_INITIAL_CLUSTER, in the order of the file; none when it is not set.
  * @throws Refusal naming the line when an entry is not `name=url`.
  */
-export function initialCluster(conf: string): InitialMember[] {
-  const assignment = effectiveAssignment(conf, KEY);
+export function initialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
+  const assignment = readers[reader](conf, KEY);
   return itemsOf(assignment?.value ?? "").map((item) => parseInitialMember(item, assignment?.line ?? 0));
 }
 
@@ -45,11 +52,15 @@ export function initialCluster(conf: string): InitialMember[] {
  * @throws Refusal when the name stands at a URL that is not the member's (two candidates), when no entry would be left,
  *   or when the line cannot be edited safely.
  */
-export function dropMember(conf: string, member: LeavingMember): { text: string; dropped: InitialMember[] } {
-  const assignment = effectiveAssignment(conf, KEY);
+export function dropMember(
+  conf: string,
+  member: NamedMember,
+  reader: ConfReader = "shell",
+): { text: string; dropped: InitialMember[] } {
+  const assignment = readers[reader](conf, KEY);
   if (assignment === undefined) return { text: conf, dropped: [] };
   const { line } = assignment;
-  const isMembers = memberMatcher(member, initialCluster(conf), line);
+  const isMembers = memberMatcher(member, initialCluster(conf, reader), line);
   const { text, dropped, left } = dropItems(conf, assignment, (item) => isMembers(parseInitialMember(item, line)));
   if (dropped.length > 0 && left.length === 0) {
     throw new Refusal(
@@ -60,8 +71,41 @@ export function dropMember(conf: string, member: LeavingMember): { text: string;
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
 }
 
+/** The member that a master's own file describes. @throws Refusal when it lacks a name or a peer URL */
+export function ownMember(conf: string): NamedMember {
+  const valueOf = (key: string): string => {
+    const value = effectiveAssignment(conf, key)?.value ?? "";
+    if (value === "") throw new Refusal("initial-member-invalid", `${key} is not set; set it as on the other members`);
+    return value;
+  };
+  return { name: valueOf("ETCD_NAME"), peerURLs: itemsOf(valueOf("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
+}
+
+/** A master's own file, for its first start as a new member beside these. @throws Refusal as `dropMember` does */
+export const confForJoining = (conf: string, others: readonly NamedMember[]): string =>
+  setValue(
+    setValue(conf, KEY, [...others, ownMember(conf)].flatMap(entriesOf).join(",")),
+    "ETCD_INITIAL_CLUSTER_STATE",
+    "existing",
+  );
+
+/** Adds a member to ETCD_INITIAL_CLUSTER, if that is set and lacks its name. @throws Refusal as `dropMember` does */
+export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
+  const assignment = readers[reader](conf, KEY);
+  if (assignment === undefined || initialCluster(conf, reader).some(({ name }) => name === member.name)) return conf;
+  return appendItem(conf, assignment, entriesOf(member).join(","));
+}
+
+/** Names and URLs come from hosts, and go into a file that a shell runs. */
+const entriesOf = ({ name, peerURLs }: NamedMember): string[] =>
+  peerURLs.map((url) => {
+    if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
+    const entry = escapeControls(`${name}=${url}`);
+    throw new Refusal("initial-member-invalid", `"${entry}" is no plain name and URL for ${KEY}; join it by hand`);
+  });
+
 function memberMatcher(
-  member: LeavingMember,
+  member: NamedMember,
   entries: readonly InitialMember[],
   line: number,
 ): (entry: InitialMember) => boolean {

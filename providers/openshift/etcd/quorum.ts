@@ -9,6 +9,8 @@ export interface ObservedMember {
   readonly id: string;
   readonly started: boolean;
   readonly healthy: boolean;
+  /** It stays though it is not healthy, as acknowledged. */
+  readonly down?: true;
   readonly leader: boolean;
   /** It has no vote. */
   readonly learner: boolean;
@@ -26,6 +28,8 @@ export interface RemovalQuestion {
   readonly acknowledge: readonly string[];
   /** Names in the order of a plan that was made earlier; the others follow. Absent: the best order there is now. */
   readonly planned?: readonly string[] | undefined;
+  /** What those that are left are called in a refusal; masters by default. */
+  readonly counted?: "master" | "etcd member";
 }
 
 /** How a cluster stands. Learners have no vote and count nowhere. */
@@ -72,15 +76,16 @@ export const largestLag = 1000n;
 /**
  * Judges a removal on its final state, and on every step to it.
  * - A name that is no member: nothing to remove, not an error. Nothing leaves: go, nothing is judged.
- * - Refused always: the last member; two members of one leaving name; a staying member that is unhealthy, not started,
- *   a learner or more than `largestLag` behind; an alarm on any member; several minor versions of etcd; a step that has
- *   no quorum before it (the removal could not commit) or after it; a planned step to a state without fault tolerance
- *   that another order has.
+ * - Refused always: the last member; two members of one leaving name; a staying member that is unhealthy and not
+ *   `down`, not started, a learner or more than `largestLag` behind; an alarm on any member; several minor versions of
+ *   etcd; a step that has no quorum before it (the removal could not commit) or after it; a planned step to a state
+ *   without fault tolerance that another order has.
  * - Fewer than three members, an even number: each only when acknowledged.
  * - Order: dead members, then learners, then healthy ones, the leader last; ties as listed. No other order is safer at
  *   any step.
  */
-export function decideRemovals({ members, leaving, acknowledge, planned }: RemovalQuestion): RemovalDecision {
+export function decideRemovals(question: RemovalQuestion): RemovalDecision {
+  const { members, leaving, acknowledge, planned, counted = "master" } = question;
   const going = members.filter((member) => leaving.includes(member.name));
   const staying = members.filter((member) => !leaving.includes(member.name));
   const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
@@ -105,14 +110,14 @@ export function decideRemovals({ members, leaving, acknowledge, planned }: Remov
     ...severalVersions(members),
     ...(left === 0 ? [] : lostQuorum(removals)),
     ...exposures(members, order, best),
-    ...unacceptedRisks(left, acknowledge),
+    ...unacceptedRisks(left, counted, acknowledge),
   ];
   if (reasons.length > 0) return { verdict: "refuse", removals: [], order: [], reasons, tolerance };
   return { verdict: "go", removals, order: removals.map(({ name }) => name), reasons, tolerance };
 }
 
 /** How these members stand. */
-export function quorumState(members: readonly ObservedMember[]): QuorumState {
+export function quorumState(members: readonly Pick<ObservedMember, "started" | "healthy" | "learner">[]): QuorumState {
   const voters = members.filter((member) => !member.learner);
   const healthy = voters.filter(isStartedAndHealthy).length;
   const needed = quorum(voters.length);
@@ -131,7 +136,8 @@ function plannedPosition(planned: readonly string[], { name }: ObservedMember): 
   return at < 0 ? planned.length : at;
 }
 
-const isStartedAndHealthy = (member: ObservedMember): boolean => member.started && member.healthy;
+const isStartedAndHealthy = (member: Pick<ObservedMember, "started" | "healthy">): boolean =>
+  member.started && member.healthy;
 
 const membersWithout = (members: readonly ObservedMember[], some: readonly ObservedMember[]): ObservedMember[] =>
   members.filter((member) => !some.includes(member));
@@ -158,7 +164,7 @@ function ailments(member: ObservedMember): Refusal[] {
     }),
   ];
   if (!member.started) return refused("survivor-unstarted", "has not started", "repair it");
-  if (!member.healthy) return refused("survivor-ill", "is not healthy", "repair it");
+  if (!member.healthy && member.down !== true) return refused("survivor-ill", "is not healthy", "repair it");
   return member.learner
     ? refused("survivor-learner", "is a learner, which has no vote", "promote it, or remove it,")
     : [];
@@ -247,8 +253,8 @@ function exposures(
 }
 
 /** Judged on the final count: adopting members, or an odd count in between, is no risk. */
-function unacceptedRisks(count: number, acknowledge: readonly string[]): Refusal[] {
-  const left = count === 1 ? "1 master is" : `${count} masters are`;
+function unacceptedRisks(count: number, counted: string, acknowledge: readonly string[]): Refusal[] {
+  const left = count === 1 ? `1 ${counted} is` : `${count} ${counted}s are`;
   const unlessAccepted = (name: "below-three-masters" | "even-members", why: string): Refusal[] => {
     const text = `\`${name}\` is not acknowledged: ${why}; add it to acknowledge to accept that`;
     return acknowledge.includes(name) ? [] : [new Refusal(name, text, { risks: [name] })];

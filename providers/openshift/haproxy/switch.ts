@@ -5,6 +5,7 @@ import { refusedAt } from "../../text/refusal.ts";
 import { bracketed, canonicalAddress, isIpLiteral } from "../host/addresses.ts";
 import type { FileReplacement } from "../host/facts.ts";
 import { type HostIdentity, type KnownHosts, hostApiPort, identityOf, usualApiPort } from "../host/identity.ts";
+import { leavingMasters } from "../host/roles.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type FileEntry, disableHostServers, hostServerEntries, serverEntries } from "./edit.ts";
 import type { BalancerFacts } from "./facts.ts";
@@ -133,7 +134,7 @@ export const acknowledgedSections = (
   servedAlone(
     facts.config,
     node,
-    Object.keys(change.leaves).map((name) => identityAtBalancer(facts, name, change)),
+    leavingMasters(change).map((name) => identityAtBalancer(facts, name, change)),
   ).filter((section) => change.settings.acknowledge.includes(loneServerRisk(backendOf(section))));
 
 /** Seconds to wait for open sessions. By default the wait ends once none has ended for a while: watches never do. */

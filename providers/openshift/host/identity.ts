@@ -1,4 +1,6 @@
-import type { ClusterHosts } from "./roles.ts";
+import { filterKeys } from "../../collections.ts";
+import type { HostAddresses } from "./facts.ts";
+import { type ClusterHosts, addressesOf, allWithRole } from "./roles.ts";
 
 /** A host as the pure editors see it: its exact names and every address it is known by. */
 export interface HostIdentity {
@@ -28,7 +30,15 @@ export interface HostNames {
 export interface KnownHosts {
   /** All that are declared, whatever their roles. */
   readonly stays: ClusterHosts;
+  /**
+   * With the roles that they give up: a host that only leaves etcd may be among those that stay too. One without any
+   * role has left already, and is only taken out of files.
+   */
   readonly leaves: ClusterHosts;
+  /** Masters whose members are joined again. Until that is done they stay without the role `etcd`. */
+  readonly joins?: readonly string[];
+  /** Hosts whose members are down, as acknowledged. They stay without the role `etcd`, so nothing is done there. */
+  readonly down?: readonly string[];
   /** Absent: none of them has another name. */
   readonly called?: Readonly<Record<string, HostNames>>;
 }
@@ -40,6 +50,12 @@ export function identityOf(name: string, { stays, leaves, called }: KnownHosts):
   const all = [address, ...(node === name ? [] : [node]), ...others];
   return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
 }
+
+/** Every host that has a member of etcd, or may have one. */
+export const hostsOfMembers = (change: KnownHosts): HostAddresses => {
+  const besides = [...(change.joins ?? []), ...(change.down ?? [])];
+  return { ...allWithRole(change, "etcd"), ...filterKeys(addressesOf(change.stays), (name) => besides.includes(name)) };
+};
 
 /** The name of a declared host's Node. */
 export const nodeNameOf = (name: string, { called }: Pick<KnownHosts, "called">): string =>

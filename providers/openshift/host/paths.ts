@@ -20,3 +20,6 @@ export const staticPodManifests = ["apiserver", "controller", "etcd"].flatMap((n
 export const signerFolders = ["/etc/origin/logging", "/etc/origin/service-catalog"] as const;
 
 export const nodeServiceUnits = ["origin-node", "atomic-openshift-node"] as const;
+
+/** The service of etcd, on a host where it is no static pod. */
+export const etcdUnit = "etcd";

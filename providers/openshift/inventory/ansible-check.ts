@@ -18,6 +18,8 @@ export interface ExpectedHosts {
   readonly names: ReadonlySet<string>;
   /** They come back; else they leave. */
   readonly back: boolean;
+  /** Those among them that only leave `[etcd]`. */
+  readonly onlyEtcd?: ReadonlySet<string>;
 }
 
 /** Seconds for one answer. */
@@ -103,14 +105,16 @@ interface ListedGroup {
 function unexpectedDifference(
   before: AnsibleInventoryList,
   after: AnsibleInventoryList,
-  { names: hosts, back }: ExpectedHosts,
+  { names: hosts, back, onlyEtcd }: ExpectedHosts,
 ): string | undefined {
   const kept = (names: readonly string[]) => names.filter((name) => !hosts.has(name) && name !== "ungrouped");
   if (back && countListings(after, hosts) <= countListings(before, hosts))
     return `${[...hosts].join(", ")} would not be there`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
     const [was, now] = [before.groups.get(name), after.groups.get(name)];
-    const there = (back ? was : now)?.hosts.find((host) => hosts.has(host));
+    const there = (back ? was : now)?.hosts.find(
+      (host) => hosts.has(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
+    );
     if (there !== undefined && !back) return `${there} would still be in the group ${name}`;
     if (there !== undefined && now?.hosts.includes(there) !== true) return `${there} would leave the group ${name}`;
     for (const what of ["hosts", "children"] as const) {

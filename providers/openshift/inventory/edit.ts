@@ -15,12 +15,18 @@ import { restoreToIni } from "./ini/restore.ts";
 import { proveEdit } from "./model/compare.ts";
 import { findMoveToFront } from "./model/first.ts";
 import type { GroupPlace, InventoryForm } from "./model/inventory.ts";
+import { groupsOfEtcdAlone, proveLeftEtcd } from "./model/leave-group.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
 /** A host that is to be the first of a group. */
 export interface FirstOfGroup {
   readonly group: string;
   readonly host: HostIdentity;
+}
+
+export interface LeavingIdentity extends HostIdentity {
+  /** It leaves `[etcd]`, and no other group. */
+  readonly onlyEtcd?: true;
 }
 
 export interface InventoryEdit {
@@ -50,7 +56,7 @@ export interface EditedInventories {
 export function editInventory(
   text: string,
   form: InventoryForm,
-  leaving: readonly HostIdentity[],
+  leaving: readonly LeavingIdentity[],
   firsts: readonly FirstOfGroup[] = [],
 ): InventoryEdit {
   const before = readInventories([{ path: form === "yaml" ? ".yml" : ".ini", text }]);
@@ -63,12 +69,22 @@ export function editInventory(
  */
 export function editInventories(
   before: Inventories,
-  leaving: readonly HostIdentity[],
+  leaving: readonly LeavingIdentity[],
   firsts: readonly FirstOfGroup[] = [],
 ): EditedInventories {
-  const names = new Set(leaving.flatMap((host) => [...namesInInventory(before, host)]));
-  const dropped = before.files.map((file) => file.drop(names).text);
-  let after = withFileTexts(before, dropped);
+  const namesOf = (onlyEtcd: boolean): Set<string> =>
+    new Set(
+      leaving.flatMap((host) => ((host.onlyEtcd ?? false) === onlyEtcd ? [...namesInInventory(before, host)] : [])),
+    );
+  const [names, partly] = [namesOf(false), namesOf(true)];
+  let after = outOfEtcd(
+    withFileTexts(
+      before,
+      before.files.map((file) => file.drop(names).text),
+    ),
+    partly,
+  );
+  const dropped = after.files.map(({ text }) => text);
   const moved: (FirstOfGroup & { path: string })[] = [];
   for (const first of firsts) {
     const move = findMoveToFront(after.inventory, after.resolved, first.group, first.host);
@@ -90,7 +106,7 @@ export function editInventories(
   }
   if (after.files.every(({ text }, at) => text === before.files[at]?.text)) return { edits: [], after };
   const movedNames = moved.flatMap(({ host }) => [...namesInInventory(before, host)]);
-  proveEdit(before.resolved, after.resolved, { leaving: names, moved: new Set(movedNames) });
+  proveEdit(before.resolved, after.resolved, { leaving: names, partly, moved: new Set(movedNames) });
   for (const { group, host } of moved) {
     const now = after.resolved.groups.get(group)?.hosts[0] ?? "nobody";
     if (!namesInInventory(before, host).has(now))
@@ -106,7 +122,8 @@ export function editInventories(
       (file) =>
         file.path === path &&
         file.inventory.hosts.some(
-          ({ name, variables }) => names.has(name) && (hasAddress(variables) || isIdentified.some((is) => is(name))),
+          ({ name, variables }) =>
+            (names.has(name) || partly.has(name)) && (hasAddress(variables) || isIdentified.some((is) => is(name))),
         ),
     );
   const edits = after.files
@@ -119,6 +136,18 @@ export function editInventories(
     .filter(({ text }, at) => text !== before.files[at]?.text)
     .toSorted((a, b) => Number(identifies(a)) - Number(identifies(b)));
   return { edits, after };
+}
+
+/** @throws Refusal when a name cannot leave `[etcd]` alone */
+function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
+  if (names.size === 0) return before;
+  const groups = groupsOfEtcdAlone(before.resolved);
+  const after = withFileTexts(
+    before,
+    before.files.map((file) => file.drop(names, groups).text),
+  );
+  for (const name of names) proveLeftEtcd(before, after.resolved, name);
+  return after;
 }
 
 const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>

@@ -14,11 +14,12 @@ export interface InventoryFile {
   /** What this file alone means. @throws Refusal naming the line of an undeclared group or a cycle */
   readonly resolved: ResolvedInventory;
   /**
-   * Without these names in any group; groups, their order, variables and comments stay, and so does every other byte. A
-   * range loses only these hosts: `m[1:3]` becomes `m1` and `m3`, with the range's variables. Nothing dropped: the text
-   * is the one given. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a master host".
+   * Without these names in `groups`, or else in any group; groups, their order, variables and comments stay, and so
+   * does every other byte. A range loses only these hosts: `m[1:3]` becomes `m1` and `m3`, with the range's variables.
+   * Nothing dropped: the text is the one given. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a
+   * master host".
    */
-  drop(names: ReadonlySet<string>): { text: string; dropped: GroupPlace[] };
+  drop(names: ReadonlySet<string>, groups?: ReadonlySet<string>): { text: string; dropped: GroupPlace[] };
   toFront(move: MoveToFront): string;
 }
 
@@ -29,7 +30,7 @@ export function readInventory(text: string, form: InventoryForm): InventoryFile 
     return asFile(
       text,
       inventoryOfIni(lines),
-      (names) => dropFromIni(lines, names),
+      (names, groups) => dropFromIni(lines, names, groups),
       (move) => toFrontOfIni(lines, move),
     );
   }
@@ -37,7 +38,7 @@ export function readInventory(text: string, form: InventoryForm): InventoryFile 
   return asFile(
     text,
     file.inventory,
-    (names) => dropFromYaml(file, names),
+    (names, groups) => dropFromYaml(file, names, groups),
     (move) => toFrontOfYaml(file, move),
   );
 }

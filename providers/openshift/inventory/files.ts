@@ -44,7 +44,7 @@ export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boo
     path,
     text,
     inventory: file.inventory,
-    drop: (names) => file.drop(names),
+    drop: (names, groups) => file.drop(names, groups),
     toFront: (move) => file.toFront(move),
   };
 }

@@ -5,13 +5,13 @@
 import { escapeControls, quote } from "../../text/quote.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
 import { addressMatcher } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
-import type { EditedInventories, FileEdit, FirstOfGroup } from "./edit.ts";
+import type { EditedInventories, FileEdit, FirstOfGroup, LeavingIdentity } from "./edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
 import { readInventory } from "./file.ts";
 import { type NamedText, byAnsibleOrder, namesInInventory } from "./files.ts";
 import { ansibleHostIn } from "./model/host-names.ts";
 import { type HostDeclaration, LineRefusal, inventoryForm } from "./model/inventory.ts";
+import { groupsOfEtcdAlone } from "./model/leave-group.ts";
 
 /** A backup stays what it is: somebody may want to go back to it. */
 const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
@@ -23,7 +23,7 @@ const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.t
  */
 export function editFolder(
   facts: InventoryFacts,
-  leaving: readonly HostIdentity[],
+  leaving: readonly LeavingIdentity[],
   firsts: readonly FirstOfGroup[],
 ): EditedInventories {
   const files = inventoryFiles(facts);
@@ -48,7 +48,7 @@ export function editFolder(
 const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefined =>
   edits.find((edit) => edit.path === path)?.text;
 
-const strayRefusal = (files: readonly NamedText[], leaving: readonly HostIdentity[], why = ""): Refusal => {
+const strayRefusal = (files: readonly NamedText[], leaving: readonly LeavingIdentity[], why = ""): Refusal => {
   const paths = files.map(({ path }) => path);
   return new Refusal(
     "stray-files",
@@ -67,15 +67,17 @@ export const renameCommand = (paths: readonly string[]): string => {
 };
 
 /** Strays that list one of these hosts, by whatever name. */
-function straysNaming(facts: InventoryFacts, hosts: readonly HostIdentity[]): InventoryFileFacts[] {
+function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
   const { strays = [] } = facts;
   if (strays.length === 0 || hosts.length === 0) return [];
   const all = facts.texts.read();
-  const names = new Set(hosts.flatMap((host) => [...namesInInventory(all, host)]));
-  const isHost = hosts.map((host) => addressMatcher(host));
-  const isMeant = ({ name, variables }: HostDeclaration): boolean =>
-    names.has(name) || isHost.some((is) => is(name) || is(ansibleHostIn(variables)));
-  return strays.filter((file) => readAsAnsible(file).hosts.some(isMeant));
+  const ofEtcd = groupsOfEtcdAlone(all.resolved);
+  const matchers = hosts.map((host) => {
+    const [names, is] = [namesInInventory(all, host), addressMatcher(host)];
+    return ({ name, variables, group }: HostDeclaration): boolean =>
+      (host.onlyEtcd !== true || ofEtcd.has(group)) && (names.has(name) || is(name) || is(ansibleHostIn(variables)));
+  });
+  return strays.filter((file) => readAsAnsible(file).hosts.some((entry) => matchers.some((isMeant) => isMeant(entry))));
 }
 
 /** Each stray that lists hosts, with the hosts that only openshift-ansible's playbooks would see. */

@@ -1,6 +1,5 @@
 /** The texts of an inventory. Their parse and last edit are cached, since a large one takes seconds to read. */
-import type { HostIdentity } from "../host/identity.ts";
-import { type EditedInventories, type FirstOfGroup, editInventories } from "./edit.ts";
+import { type EditedInventories, type FirstOfGroup, type LeavingIdentity, editInventories } from "./edit.ts";
 import { type Inventories, type NamedText, readInventories } from "./files.ts";
 import { type VariablesBeside, nothingBeside } from "./model/inventory.ts";
 
@@ -38,7 +37,7 @@ export class InventoryTexts<File extends NamedText = NamedText> {
    * kept.
    * @throws Refusal as `editInventories` does
    */
-  edited(leaving: readonly HostIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {
+  edited(leaving: readonly LeavingIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {
     const question = JSON.stringify([leaving, firsts]);
     if (this.#known.edit?.asked !== question)
       this.#known.edit = { asked: question, made: editInventories(this.read(), leaving, firsts) };

@@ -1,12 +1,13 @@
 /**
  * `/etc/origin/master/master-config.yaml` of a surviving master: takes the leaving host out of `etcdClientInfo.urls`
- * and sets `kubernetesMasterConfig.masterCount`. The `yaml` package says where things stand; the text itself is
- * spliced, so that comments, quoting and line ends elsewhere stay byte for byte. NO_PROXY of master.env is here as
- * well.
+ * or puts a joining one in, and sets `kubernetesMasterConfig.masterCount`. The `yaml` package says where things stand;
+ * the text itself is spliced, so that comments, quoting and line ends elsewhere stay byte for byte. NO_PROXY of
+ * master.env is here as well.
  */
 import {
   type CST,
   type Node,
+  type Scalar,
   type YAMLMap,
   type YAMLSeq,
   isAlias,
@@ -44,7 +45,7 @@ type Placed = Node & { range: [number, number, number] };
 
 interface ClientUrl {
   readonly url: string;
-  readonly node: Placed;
+  readonly node: Placed & Scalar;
 }
 
 /**
@@ -68,6 +69,22 @@ export function dropMaster(
   const [start, end] = count.node.range;
   const text = urls.text.slice(0, start) + String(masterCount) + urls.text.slice(end);
   return { text, dropped: [...urls.dropped, { path: COUNT, value: String(count.value) }] };
+}
+
+/** Adds a URL behind the last of `etcdClientInfo.urls`, written like that one. @throws Refusal as `dropMaster` does */
+export function addClientUrl(yaml: string, url: string): string {
+  const sequence = urlSequence(yaml);
+  const last = urlsOf(yaml, sequence).at(-1);
+  if (sequence === undefined || last === undefined) return yaml;
+  const [start, end] = last.node.range;
+  const isPlain = last.node.type === "PLAIN" && !(sequence.flow === true && url.includes("["));
+  const quote = isPlain ? "" : last.node.type === "QUOTE_SINGLE" ? "'" : '"';
+  const item = quote + url + quote;
+  if (sequence.flow === true) return `${yaml.slice(0, end)}, ${item}${yaml.slice(end)}`;
+  const [lineStart] = blockCut(yaml, sequence, sequence.items.length - 1, last.node);
+  const indent = /^[ \t]*/.exec(yaml.slice(lineStart, start))?.[0] ?? "";
+  const lineEnd = end + yaml.slice(end).search(/\r?\n|$/);
+  return `${yaml.slice(0, lineEnd)}${yaml.includes("\r\n") ? "\r\n" : "\n"}${indent}- ${item}${yaml.slice(lineEnd)}`;
 }
 
 /** The URLs of `etcdClientInfo.urls`, none when the key is absent. @throws Refusal as `dropMaster` does. */

@@ -12,6 +12,7 @@ import {
   parseMembers,
 } from "../etcd/answers.ts";
 import type { EtcdctlVia } from "../etcd/command.ts";
+import type { ConfReader } from "../etcd/conf.ts";
 import {
   type FileFacts,
   type IdentityFacts,
@@ -28,7 +29,7 @@ import {
 } from "../host/facts.ts";
 import { type AnswerPart, answerParts } from "../host/framed-answers.ts";
 import { usualApiPort } from "../host/identity.ts";
-import { masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
 import { type CertificateFacts, certificateFacts } from "./certificates.ts";
 
 /** A process that listens on a port; `since` in seconds since the epoch, 0 when the host cannot tell. */
@@ -85,6 +86,8 @@ export interface MasterFacts {
   readonly configChanged: number;
   readonly listeners: readonly Listener[];
   readonly nodeService: ServiceFacts | undefined;
+  /** Absent without such a unit. */
+  readonly etcdService?: ServiceFacts;
   readonly flanneld: ServiceFacts | undefined;
   /** Bytes; undefined when the host cannot tell. */
   readonly freeForBackup: number | undefined;
@@ -113,6 +116,22 @@ export interface NodeFacts {
   readonly flanneld: ServiceFacts | undefined;
 }
 
+/** Its etcd is a service that runs, or would at the next boot. */
+export const hasEtcdService = ({ etcdService }: MasterFacts): boolean =>
+  etcdService !== undefined && (etcdService.active || etcdService.enabled);
+
+/** Its etcd runs, or is started again and again. */
+export const runsEtcd = (facts: MasterFacts): boolean =>
+  hasEtcdService(facts) || facts.pods.includes("etcd.yaml") || facts.listeners.some(({ port }) => port === 2379);
+
+/** The manifest of etcd's static pod is there, in its place or disabled. */
+export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
+  [...pods, ...disabledPods].includes("etcd.yaml");
+
+/** A static pod's shell sources etcd.conf; for a service, systemd reads it. */
+export const etcdConfReader = (facts: MasterFacts): ConfReader =>
+  facts.etcdService !== undefined && !hasEtcdManifest(facts) ? "systemd" : "shell";
+
 /** Facts from `masterProbe`; a missing or malformed part leaves its facts empty. */
 export function masterFacts(stdout: string): MasterFacts {
   const parts = answerParts(stdout);
@@ -128,6 +147,7 @@ export function masterFacts(stdout: string): MasterFacts {
     manifest: file("manifest", `${masterPaths.pods}/etcd.yaml`),
   };
   const { etcd, seen } = readEtcd(parts);
+  const etcdService = readService(parts, etcdUnit);
   return {
     identity: readIdentity(parts),
     files: filterKeys(wanted, (_key, facts) => facts !== undefined),
@@ -151,6 +171,7 @@ export function masterFacts(stdout: string): MasterFacts {
       since: Number(line.split(" ")[2]) || 0,
     })),
     nodeService: nodeServiceUnits.map((unit) => readService(parts, unit)).find((service) => service !== undefined),
+    ...(etcdService && { etcdService }),
     flanneld: readService(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
     backupNeed: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),

@@ -2,7 +2,7 @@
 import { quote } from "../../text/quote.ts";
 import { etcdQuestions, etcdShell } from "../etcd/shell.ts";
 import { scriptInParts } from "../host/framed-answers.ts";
-import { masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
 import { authorityShell } from "./authority-shell.ts";
 import { certificatesShell } from "./certificates.ts";
@@ -52,7 +52,7 @@ part etcd-data data
 port=$(api_port)
 value api-port "$port"
 part started started 2379 "$port" 8444
-${nodeServiceUnits.map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
+${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
 free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
 part free free ${quote(options.backupDirectory)}
 ${authorityShell}

@@ -6,13 +6,14 @@ import type { Change, World } from "../../change/world.ts";
 import { snapshotEndpoint } from "../../etcd-snapshot/plan.ts";
 import type { ListedMember } from "../../openshift/etcd/answers.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { hostsOfMembers } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { allWithRole, hasRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { hasRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
 import { clientUrls } from "../../openshift/master/config.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
-import { orRetireInstead } from "../broken-hosts.ts";
+import { orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { membersReported } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
 
@@ -68,11 +69,12 @@ export function* refuseIllMember(
     !isEtcdApart(change.stays) && etcd === undefined && files.etcdConf === undefined
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
       : "";
+  const without = files.etcdConf === undefined ? { text: "", risks: [] } : orWithoutMember(name, world, change);
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
       "member-ill",
-      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${needed}; repair it first${orRetireInstead(world, change, before)}${apart}`,
-      { about: name },
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${needed}; repair it first${orRetireInstead(world, change, before)}${apart}${without.text}`,
+      { about: name, risks: without.risks },
     );
   if (files.etcdConf === undefined)
     yield new Refusal(
@@ -92,7 +94,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
     yield* refuseSilentEtcd(world, change);
     return;
   }
-  const hosts = allWithRole(change, "etcd");
+  const hosts = hostsOfMembers(change);
   const list = view.etcd.members;
   const known = new Map(
     Object.keys(hosts).flatMap((name) =>
@@ -119,7 +121,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
     if (membersFitting(name, change, list).length === 0)
       yield new Refusal(
         "member-missing",
-        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, then \`pulumi up\` adopts it${isDisabledMaster(world, name) ? "; or, as its API's manifest is in disabled/ like that of a retired master, delete its line" : ""}`,
+        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, then \`pulumi up\` adopts it; or, ${ifNoMemberIsMeant(name, world, change)}`,
         { about: name },
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
@@ -135,7 +137,13 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
 
 /** One refusal for all silent members; unreachable hosts have their own. */
 function refuseSilentEtcd(world: World, change: Change): Refusal[] {
-  const errors = Object.keys(withRole(change.stays, "etcd")).flatMap((name) => {
+  const staying = Object.keys(withRole(change.stays, "etcd"));
+  if (staying.length === 0) {
+    const text =
+      "no host would be left with a member of etcd that works: keep one in openshift-masters:etcd.hosts, or a master without `etcd: false`, and repair it if it is down";
+    return [new Refusal("etcd-leaves-whole", text)];
+  }
+  const errors = staying.flatMap((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
   });
@@ -143,10 +151,13 @@ function refuseSilentEtcd(world: World, change: Change): Refusal[] {
   return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
 }
 
-const isDisabledMaster = (world: World, name: string): boolean => {
-  const facts = world.hosts[name];
-  return isReachable(facts) && isApiDisabled(facts);
-};
+function ifNoMemberIsMeant(name: string, { hosts }: World, { stays }: Change): string {
+  const facts = hosts[name];
+  if (isReachable(facts) && isApiDisabled(facts))
+    return "as its API's manifest is in disabled/ like that of a retired master, delete its line";
+  const how = hasRole(stays, name, "master") ? "write `etcd: false` into its line" : "delete its line";
+  return `if its member was removed on purpose, ${how}, and \`pulumi up\` takes out what is left of it`;
+}
 
 /** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({

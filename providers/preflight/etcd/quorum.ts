@@ -1,7 +1,7 @@
 /** The quorum of etcd before and after the change, its alarms, and the risks of too few members. */
 import { canHaveEtcd } from "../../change/host-names.ts";
 import type { PreflightCheck } from "../../change/judgement.ts";
-import { observedMembers, stayingEtcd } from "../../change/members.ts";
+import { observedMembers, removalQuestion, stayingEtcd } from "../../change/members.ts";
 import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
 import {
@@ -12,7 +12,7 @@ import {
   quorumState,
 } from "../../openshift/etcd/quorum.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
-import { hasRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { hasRole, isEtcdApart, leavingMasters, stayingMasters, withRole } from "../../openshift/host/roles.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import { asRepaired } from "../broken-hosts.ts";
 import { membersReported } from "../list-of-masters/undeclared-masters.ts";
@@ -36,19 +36,18 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   }
   const reported = membersReported(world, change, before);
   // other checks report what is wrong with staying hosts and undeclared members
-  const isReported = ({ id, name }: ObservedMember): boolean =>
-    hasRole(change.stays, name, "etcd") || !(name in change.leaves || reported.has(id));
-  const question = { leaving: Object.keys(change.leaves), acknowledge: change.settings.acknowledge };
+  const isReported = ({ id, name, down }: ObservedMember): boolean =>
+    hasRole(change.stays, name, "etcd") || !(name in change.leaves || reported.has(id) || down === true);
   const now = quorumState(observed);
-  const decision = decideRemovals({ ...question, members: asRepaired(observed, isReported) });
+  const decision = decideRemovals(removalQuestion(asRepaired(observed, isReported), change));
   const stay = quorumState(observed.filter((member) => !(member.name in change.leaves)));
   // after an interrupted run the member may be gone already; the risk is the same
   const isJudged = decision.reasons.length > 0 || observed.some((member) => member.name in change.leaves);
   const left = [
-    ...(isJudged || !Object.keys(change.leaves).some((name) => hadMember(world, change, name))
+    ...(isJudged || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
       : refuseMemberCount(stay.members, change.settings.acknowledge)),
-    ...(stay.members < 3 ? [] : refuseFewMasters(change)),
+    ...(stay.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
   const lost =
     now.tolerance < 0 && observed.some(({ name }) => name in change.leaves)
@@ -59,7 +58,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
           ),
         ]
       : [];
-  const { removals } = decideRemovals({ ...question, members: observed });
+  const { removals } = decideRemovals(removalQuestion(observed, change));
   const routine = [toleranceInWords(now, stay), ...removals.map(removalInWords)];
   return {
     refusals: [...lost, ...(decision.reasons.length > 0 ? [] : alarms), ...decision.reasons, ...left],
@@ -71,12 +70,11 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   };
 };
 
-/** Where etcd runs apart from the masters, a master without a trace of etcd never had a member. */
+/** Where etcd runs apart, a master without a trace of it never had a member; nor had a dead one, if no other has. */
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
-  return (
-    !isEtcdApart(change.stays) || !isReachable(facts) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts)
-  );
+  if (!isReachable(facts)) return stayingMasters(change).some((other) => hasRole(change.stays, other, "etcd"));
+  return !isEtcdApart(change.stays) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts);
 };
 
 /** Too few masters are a risk even where etcd has hosts of its own. */

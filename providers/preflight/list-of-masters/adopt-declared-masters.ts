@@ -4,8 +4,8 @@ import type { Change, World } from "../../change/world.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { nodeNameOf } from "../../openshift/host/identity.ts";
-import { allWithRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { hostsOfMembers, nodeNameOf } from "../../openshift/host/identity.ts";
+import { allWithRole, hasRole, isEtcdApart, stayingMasters } from "../../openshift/host/roles.ts";
 import { clientUrls, masterCountOf } from "../../openshift/master/config.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
@@ -58,7 +58,7 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   const count = unlessRefused(() => masterCountOf(config.text));
   const urls = unlessRefused(() => clientUrls(config.text))?.length;
   const expected = stayingMasters(change).length;
-  const members = Object.keys(withRole(change.stays, "etcd")).length;
+  const members = Object.keys(hostsOfMembers({ ...change, leaves: {} })).length;
   if (count !== undefined && count !== expected)
     yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
   if (urls !== undefined && urls !== members)
@@ -69,7 +69,7 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
-    const isNews = !(name in before) || name in change.leaves;
+    const isNews = !(name in before) || hasRole(change.leaves, name, "master");
     return node === name || !isNews ? [] : [`${name} is the Node ${escapeControls(node)}`];
   });
   return { notes: pairs.length === 0 ? [] : [pairs.join(", ")] };

@@ -6,6 +6,7 @@
  * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
+import type { MemberChanges } from "../../change/member-inputs.ts";
 import type { Change, Foothold, RememberedHost, World } from "../../change/world.ts";
 import { filterKeys } from "../../collections.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
@@ -35,10 +36,12 @@ export interface Departures {
   /** Hosts that are touched no more: name → why, for people. */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
-  /** Unreachable nodes may still name hosts that have left. */
+  /** Unreachable nodes, or hosts whose members are down, may still name hosts that have left. */
   readonly isOpen: boolean;
-  /** The retired hosts that such nodes may still name. */
+  /** The retired hosts that these may still name. */
   readonly open?: HostAddresses;
+  /** Members of etcd that leave on their own, or join. */
+  readonly members?: MemberChanges;
 }
 
 export const noDepartures: Departures = { leaves: {}, named: {}, over: {}, refusals: [], isOpen: false };
@@ -66,7 +69,7 @@ export function judgeDepartures(world: World, change: Change, memory: LastUp): D
     named: Object.fromEntries(of("named").map(([name, { at }]) => [name, at])),
     over: Object.fromEntries(of("over").map(([name, { why }]) => [name, why])),
     refusals: refusals.length > 0 ? refusals : refuseOldState(verdicts, world, change, before),
-    isOpen: isFlannelUnfinished(world),
+    isOpen: isFlannelUnfinished(world) || change.down !== undefined,
   };
 }
 
@@ -151,8 +154,9 @@ const isInMemberLists = (name: string, world: World, change: Change): boolean =>
   return change.removals.some(
     ({ foothold, plan }) =>
       foothold === undefined &&
-      unlessRefused(() => plan(world, { ...change, leaves }).some(({ takesOut = [] }) => takesOut.length > 0)) !==
-        false,
+      unlessRefused(() =>
+        plan(world, { ...change, leaves, joins: [] }).some(({ takesOut = [] }) => takesOut.length > 0),
+      ) !== false,
   );
 };
 

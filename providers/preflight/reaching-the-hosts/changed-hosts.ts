@@ -1,7 +1,7 @@
 /** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
 import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
-import { allWithRole, hasRole } from "../../openshift/host/roles.ts";
+import { allWithRole, hasRole, leavingMasters, leavingMembers, retiringHosts } from "../../openshift/host/roles.ts";
 import { Refusal, refusalTexts } from "../../text/refusal.ts";
 import {
   type IdentityKind,
@@ -33,7 +33,8 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
   );
   const refusalsFor = (what: IdentityKind) =>
     changed.filter((entry) => entry.what === what).map(({ refusal }) => refusal);
-  const removes = Object.keys(change.leaves).length > 0;
+  const masters = leavingMasters(change);
+  const removes = masters.length + leavingMembers(change).length > 0;
   const forgotten = undeclaredBalancers(world, change, known).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
   );
@@ -41,7 +42,7 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
     (name) =>
       new Refusal(
         "balancer-forgotten",
-        `the load balancer ${name} is no longer declared, so its pools would keep ${Object.keys(change.leaves).join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
+        `the load balancer ${name} is no longer declared, so its pools would keep ${masters.join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
         { about: name, risks: [forgottenBalancerRisk(name)] },
       ),
   );
@@ -56,7 +57,11 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
     }),
   );
   return {
-    refusals: [...refusalsFor("machine"), ...(removes ? [...refusalsFor("member"), ...pools] : [])],
+    refusals: [
+      ...refusalsFor("machine"),
+      ...(removes ? refusalsFor("member") : []),
+      ...(masters.length > 0 ? pools : []),
+    ],
     passing: [],
     notes: [...(removes ? [] : refusalTexts(refusalsFor("member"))), ...needless],
   };
@@ -69,7 +74,7 @@ const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*
 export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, settings }) => ({
   notes: settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
-    if (!hasRole(stays, name, "master")) return [];
+    if (!hasRole(stays, name, "master") && !(name in settings.etcd.hosts)) return [];
     return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
   }),
 });
@@ -83,7 +88,7 @@ interface ComparedIdentity {
 
 function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
   if (was === undefined || is === undefined || was === is) return [];
-  const leaves = name in change.leaves;
+  const leaves = hasRole(change.leaves, name, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
   const at = address === undefined ? name : `${name} (${address})`;
@@ -112,10 +117,11 @@ function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change
 }
 
 /** How to retire the machine that has replaced a master. @param what the changes to acknowledge for it */
-export function replacementRemedy(name: string, { leaves }: Change, what: readonly IdentityKind[]): string {
+export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
-  return (
-    `The replacement is not retired instead of the old master. Put \`${name}: { address: ${leaves[name]?.address ?? ""} }\` back below openshift-masters:masters and run \`pulumi up\`` +
-    `${risks === "" ? "" : ` with ${risks} acknowledged`}; if it is to go, delete the line again then`
-  );
+  const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
+  if (!retiringHosts(change).includes(name))
+    return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${up}; if it is to go, put that key back then`;
+  const [old, list] = leavingMasters(change).includes(name) ? ["master", "masters"] : ["host", "etcd.hosts"];
+  return `The replacement is not retired instead of the old ${old}. Put \`${name}: { address: ${change.leaves[name]?.address ?? ""} }\` back below openshift-masters:${list} and ${up}; if it is to go, delete the line again then`;
 }

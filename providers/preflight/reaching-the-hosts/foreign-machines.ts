@@ -1,12 +1,14 @@
 /** The machine at a leaving host's address is touched only if it is still that host. */
+import { hasMember, stayingEtcd } from "../../change/members.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
+import { hasRole, retiringHosts } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or it serves something else by now. */
 export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
-  const others = Object.keys(change.leaves).flatMap((name): [string, { unreachable: string }][] => {
+  const others = retiringHosts(change).flatMap((name): [string, { unreachable: string }][] => {
     const facts = world.hosts[name];
     const why = isReachable(facts) ? whyForeign(name, facts, { world, change, known }) : undefined;
     return why === undefined ? [] : [[name, { unreachable: why }]];
@@ -24,10 +26,19 @@ function whyForeign(name: string, facts: MasterFacts, { world, change, known }: 
   const address = change.leaves[name]?.address ?? name;
   const other = differingMachine(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
+  if (!hasRole(change.leaves, name, "master")) {
+    // a removed member is never healthy
+    const isOthers =
+      facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
+    return isOthers ? `the machine at ${address} runs the etcd of another cluster` : undefined;
+  }
   return isSwitchedOff(facts) || isKnownToCluster(name, world, change)
     ? undefined
     : `the machine at ${address} runs services, and the cluster does not know it`;
 }
+
+const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>
+  etcd?.status?.clusterId === stayingEtcd(world, change)?.etcd.status?.clusterId;
 
 /** As a retirement leaves it. */
 const isSwitchedOff = ({ pods, listeners, nodeService }: MasterFacts): boolean =>

@@ -4,11 +4,11 @@ import { memberOfHost, stayingEtcd } from "../../change/members.ts";
 import { isLeftInCluster } from "../../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../../change/world.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { masterPaths } from "../../openshift/host/paths.ts";
-import { asMasters, hasRole, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { etcdUnit, masterPaths } from "../../openshift/host/paths.ts";
+import { asMasters, hasRole, retiringHosts, stayingMasters, withRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { brokenHosts, orRetireInstead } from "../broken-hosts.ts";
+import { brokenHosts, orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
@@ -38,10 +38,11 @@ function* refuseStayingHost(
   const facts = world.hosts[name];
   const isMaster = hasRole(change.stays, name, "master");
   if (!isReachable(facts)) {
+    const { text, risks } = isMaster ? { text: "", risks: [] } : orWithoutMember(name, world, change);
     yield new Refusal(
       "host-unreachable",
-      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}`,
-      { about: name },
+      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}${text}`,
+      { about: name, risks },
     );
     return;
   }
@@ -75,7 +76,7 @@ function refuseSharedMachine(world: World, name: string, change: Change): Refusa
 export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
-  for (const name of Object.keys(change.leaves)) {
+  for (const name of retiringHosts(change)) {
     const facts = world.hosts[name];
     if (facts === undefined || isReachable(facts) || isAcceptedGone(name, world, change)) continue;
     const why = facts.unreachable;
@@ -86,6 +87,10 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
       notes.push(
         `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
       );
+    else if (!hasRole(change.leaves, name, "master"))
+      notes.push(
+        `${name} is no member of etcd any more and cannot be reached (${why}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
+      );
   }
   return { refusals, notes };
 };
@@ -94,6 +99,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
 export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
+  if (!hasRole(change.leaves, name, "node")) return isMember;
   const isNode = !isReachable(world.cluster) || world.cluster.nodes.some((node) => node.name === name);
   if (isMember || isNode) return true;
   const address = change.leaves[name]?.address ?? name;

@@ -27,9 +27,11 @@ export interface RunBegins {
   readonly stack?: string;
   /** The approved plan that it was held to. */
   readonly plan?: string;
-  /** Names. */
+  /** Names of masters. */
   readonly leaves: readonly string[];
   readonly stays: readonly string[];
+  /** Names of hosts of which only the member of etcd leaves; absent: none. */
+  readonly members?: readonly string[];
 }
 
 export interface RunEnds {

@@ -31,6 +31,7 @@ export interface StepToRecord {
 export interface RunSubject {
   readonly leaves: readonly string[];
   readonly stays: readonly string[];
+  readonly members?: readonly string[];
 }
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;

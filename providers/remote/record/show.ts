@@ -30,6 +30,12 @@ export function whoRan({ begin }: RecordedRun): string {
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
 }
 
+/** Masters, and hosts whose member of etcd leaves. */
+export const whoLeaves = ({ begin }: Pick<RecordedRun, "begin">): string[] => [
+  ...(begin?.leaves ?? []),
+  ...(begin?.members ?? []),
+];
+
 /** One line a run, in their order. @param isAlive whether the process of a run is still there */
 export function runTable(runs: readonly RecordedRun[], isAlive: (run: RecordedRun) => boolean): string[] {
   const heads = ["run", "began (UTC)", "who", "program", "leaves", "steps", "commands", "end"];
@@ -38,7 +44,7 @@ export function runTable(runs: readonly RecordedRun[], isAlive: (run: RecordedRu
     time(run.begin?.at ?? run.last),
     whoRan(run),
     commit(run.begin?.program ?? "unknown"),
-    namesInShort(run.begin?.leaves),
+    namesInShort(run.begin && whoLeaves(run)),
     String(run.steps.size),
     String(run.commands.size),
     runEndInWords(run, isAlive(run)),
@@ -59,7 +65,7 @@ export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): I
     ["program", shown(begin?.program ?? "unknown")],
     ...(begin?.stack === undefined ? [] : [["stack", shown(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", shown(begin.plan)]]),
-    ["leaves", shown(namesInShort(begin?.leaves))],
+    ["leaves", shown(namesInShort(begin && whoLeaves({ begin })))],
     ["stays", shown(namesInShort(begin?.stays))],
     [
       "end",

@@ -10,7 +10,7 @@ import { bracketed, canonicalAddress } from "../../openshift/host/addresses.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
 import { identityOf, usualApiPort } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { stayingMasters } from "../../openshift/host/roles.ts";
+import { leavingMasters, stayingMasters } from "../../openshift/host/roles.ts";
 import { apiCertificatePath } from "../../openshift/master/certificates.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import type { ApiUrl } from "./places.ts";
@@ -89,7 +89,7 @@ const namesOf = (name: string, change: Change): string[] =>
 
 /** By its name or address, or by a name that leads there alone. */
 function isLeaving(host: string, { leftovers }: World, change: Change): boolean {
-  const leavingNames = new Set(Object.keys(change.leaves).flatMap((name) => namesOf(name, change)));
+  const leavingNames = new Set(leavingMasters(change).flatMap((name) => namesOf(name, change)));
   const resolved = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
     isReachable(facts) ? (facts.api ?? []) : [],
   );

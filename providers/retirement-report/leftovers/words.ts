@@ -42,6 +42,13 @@ export function hostPatterns(
   return { whole: all(rest), short: all(isUnique ? [...rest, short] : rest) };
 }
 
+/** For a host that stays and only leaves etcd: its name or address in front of one of etcd's ports. */
+export function memberPatterns(name: string, addresses: readonly string[]): HostPatterns {
+  const plain = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
+  const url = `${before}(${plain.map(escaped).join("|")})]?:23(79|80)($|[^0-9])`;
+  return { whole: url, short: url };
+}
+
 /** A line that only comments names nobody: the search on the hosts leaves it out, and so does `linesNaming`. */
 export const commentPattern = "^[[:space:]]*[#;!]";
 

@@ -3,7 +3,13 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import fc from "fast-check";
 import { parse } from "yaml";
-import { clientUrls, dropMaster, dropNoProxy, masterCountOf } from "../../../providers/openshift/master/config.ts";
+import {
+  addClientUrl,
+  clientUrls,
+  dropMaster,
+  dropNoProxy,
+  masterCountOf,
+} from "../../../providers/openshift/master/config.ts";
 
 const fixture = (name: string): string => readFileSync(new URL(`../../fixtures/${name}`, import.meta.url), "utf8");
 const stock = fixture("master-config.yaml");
@@ -221,3 +227,15 @@ test("no_proxy as well, and it may become empty", () => {
   assert.equal(text, "export no_proxy=''\nNO_PROXY=.example.com,192.168.55.21/32");
   assert.deepEqual(dropped, [{ key: "no_proxy", value: "192.168.55.21" }]);
 });
+
+for (const [before, after] of [
+  [
+    "  urls:\n  - https://a:2379 # first\nkind: x\n",
+    "  urls:\n  - https://a:2379 # first\n  - https://b:2379\nkind: x\n",
+  ],
+  ["  urls:\r\n    - 'https://a:2379'", "  urls:\r\n    - 'https://a:2379'\r\n    - 'https://b:2379'"],
+  ['  urls: ["https://a:2379"]\n', '  urls: ["https://a:2379", "https://b:2379"]\n'],
+] as const)
+  test(`a URL is added like the last one: ${JSON.stringify(before)}`, () => {
+    assert.equal(addClientUrl(`etcdClientInfo:\n${before}`, "https://b:2379"), `etcdClientInfo:\n${after}`);
+  });

@@ -14,8 +14,12 @@ export interface IniEdit {
 export function dropFromIni(
   lines: readonly IniLine[],
   names: ReadonlySet<string>,
+  groups?: ReadonlySet<string>,
 ): { text: string; dropped: GroupPlace[] } {
-  const edits = iniEditsOf(lines, names);
+  const edits = iniEditsOf(
+    groups === undefined ? lines : lines.filter(({ section }) => groups.has(section.group)),
+    names,
+  );
   const byLine = new Map(edits.map((edit) => [edit.line, edit.rest]));
   const lineEnd = eolOf(lines);
   const kept = lines.flatMap((line) => {

@@ -9,6 +9,8 @@ export interface IntendedChange {
   readonly leaving: ReadonlySet<string>;
   /** The names that move to the front of a group; their order is not compared. */
   readonly moved?: ReadonlySet<string>;
+  /** The names that leave some of their groups; they are not compared. */
+  readonly partly?: ReadonlySet<string>;
 }
 
 /**
@@ -21,7 +23,7 @@ export function proveEdit(before: ResolvedInventory, after: ResolvedInventory, i
   if (difference !== undefined)
     throw new Refusal(
       "edit-changes-others",
-      `taking out ${[...intended.leaving].join(", ")} would change the inventory otherwise: ${difference}; edit it by hand`,
+      `taking out ${[...intended.leaving, ...(intended.partly ?? [])].join(", ")} would change the inventory otherwise: ${difference}; edit it by hand`,
     );
 }
 
@@ -33,6 +35,7 @@ export function inventoryDifference(
 ): string | undefined {
   const compared = new Map<Variables, Variables>();
   for (const [name, host] of before.hosts) {
+    if (intended.partly?.has(name) === true) continue;
     const now = after.hosts.get(name);
     if (intended.leaving.has(name)) {
       if (now) return `${name} would still be in ${now.groups.filter((group) => group !== "all").join(", ")}`;
@@ -71,14 +74,14 @@ function hostDifference(
 function groupDifference(
   before: ResolvedGroup,
   after: ResolvedGroup,
-  { leaving, moved }: IntendedChange,
+  { leaving, moved, partly }: IntendedChange,
 ): string | undefined {
   const key = differentKey(before.variables, after.variables);
   if (key !== undefined) return `would have another value of ${key}`;
   if (before.priority !== after.priority) return "would have another priority";
   if (!isSameOrder(before.parents.toSorted(), after.parents.toSorted())) return "would have other parents";
   const order = (names: readonly string[]): string[] =>
-    names.filter((name) => !leaving.has(name) && moved?.has(name) !== true);
+    names.filter((name) => !leaving.has(name) && moved?.has(name) !== true && partly?.has(name) !== true);
   return isSameOrder(order(before.hosts), order(after.hosts)) ? undefined : "would have its hosts in another order";
 }
 

@@ -40,7 +40,7 @@ export function findMoveToFront(
 }
 
 /** The group, its children, their children: in the order in which Ansible asks them for hosts. */
-function groupWithDescendants(resolved: ResolvedInventory, group: string): string[] {
+export function groupWithDescendants(resolved: ResolvedInventory, group: string): string[] {
   const order = new Set([group]);
   for (const each of order) for (const child of resolved.groups.get(each)?.children ?? []) order.add(child);
   return [...order];

@@ -7,8 +7,14 @@ import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
 /** Takes the pairs of these names out of a YAML inventory; see `drop` of an `InventoryFile`. */
-export function dropFromYaml(file: YamlInventory, names: ReadonlySet<string>): { text: string; dropped: GroupPlace[] } {
-  const leaving = file.pairs.filter((pair) => pair.names.some((name) => names.has(name)));
+export function dropFromYaml(
+  file: YamlInventory,
+  names: ReadonlySet<string>,
+  groups?: ReadonlySet<string>,
+): { text: string; dropped: GroupPlace[] } {
+  const leaving = file.pairs.filter(
+    (pair) => groups?.has(pair.group) !== false && pair.names.some((name) => names.has(name)),
+  );
   const dropped = leaving.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
   // Through an alias one pair is in several groups, but it is written, and taken out, once.
   const byPlace = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];

@@ -49,6 +49,12 @@ export const isNamedMaster = (undeclared: UndeclaredHost): boolean =>
 /** Something of it is at work, as far as the cluster knows. */
 export const isAtWork = (undeclared: UndeclaredHost): boolean => isSeenIn(undeclared, "member", "node", "endpoint");
 
+/** The APIs ask it for etcd, it was set up as a member, and etcd has none of it. */
+export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
+  isSeenIn(undeclared, "client-url") &&
+  isSeenIn(undeclared, "etcd", "initial-cluster") &&
+  !isSeenIn(undeclared, "member", "new");
+
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
 /** The undeclared masters that can be looked at: those with a name and one address. */
@@ -172,7 +178,7 @@ const howToDeclare = (undeclared: UndeclaredHost): string =>
   `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
 
 const onlyTextNote = (undeclared: UndeclaredHost): string =>
-  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: it stays as it is`;
+  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isNamedMaster(undeclared) ? "adopting changes nothing, and the next `pulumi up` shows what can be taken out" : "it stays as it is"}`;
 
 /** Pools may lead to a host that is declared as something else. */
 const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>

@@ -1,0 +1,69 @@
+/** Plans the return of a master's member: its files ready, the member added and in step, the others' etcd.conf. */
+import { joiningMember } from "../change/joining.ts";
+import { memberOfHost, stayingEtcd } from "../change/members.ts";
+import { fileEditStep, fileWithJoining, stayingMasterFacts } from "../change/planner.ts";
+import type { Step } from "../change/step.ts";
+import type { Change, Planner, World } from "../change/world.ts";
+import type { ListedMember } from "../openshift/etcd/answers.ts";
+import { type NamedMember, addInitialMember, confForJoining } from "../openshift/etcd/conf.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { withRole } from "../openshift/host/roles.ts";
+import { sh } from "../text/quote.ts";
+import { Unanswered } from "../text/refusal.ts";
+import { etcdConfOf, etcdOffSteps, setAsideStep } from "./plan.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    /** Starts the host's etcd pod, adds its member unless that is there, and waits until it is as far as the others. */
+    "join-member": { readonly joining: NamedMember; readonly through: string };
+  }
+}
+
+export const planJoins: Planner = (world, change) => {
+  const { joins = [] } = change;
+  if (joins.length === 0) return [];
+  const view = stayingEtcd(world, change);
+  if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
+  const own = joins.flatMap((host): Step[] => {
+    const facts = stayingMasterFacts(world, host);
+    const member = memberOfHost(host, change, view.etcd.members);
+    if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes("etcd.yaml")) return [];
+    const join = joinStep(host, joiningMember(host, world, change), view.host, member);
+    return member === undefined ? [...preparingSteps(host, view.etcd.members, world, change), join] : [join];
+  });
+  return [...own, ...Object.keys(withRole(change.stays, "etcd")).flatMap((host) => confSteps(host, world, change))];
+};
+
+/** etcd.conf comes before the data goes: started on an empty folder with the old file, etcd would found a cluster. */
+function preparingSteps(host: string, members: readonly ListedMember[], world: World, change: Change): Step[] {
+  const facts = stayingMasterFacts(world, host);
+  const { file } = etcdConfOf(world, host);
+  const edit = fileWithJoining(host, file, { ...change, joins: [host] }, (text) => confForJoining(text, members));
+  const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";
+  return [
+    ...etcdOffSteps(facts, host),
+    ...(edit ? [fileEditStep(host, edit, title, [])] : []),
+    ...(facts.etcdData ? [setAsideStep(host)] : []),
+  ];
+}
+
+function joinStep(host: string, joining: NamedMember, through: string, member: ListedMember | undefined): Step {
+  const peers = joining.peerURLs.join();
+  const start = `mv ${masterPaths.disabled}/etcd.yaml ${masterPaths.pods}/etcd.yaml`;
+  const add = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peers}`}`] : [];
+  const what =
+    member === undefined
+      ? `add its etcd member (${joining.name}, ${peers}) through ${through}, judged anew right before, and start it`
+      : `start its etcd member ${member.id}`;
+  const title = `${what}; then wait until it is as far as the others`;
+  return { do: "join-member", host, joining, through, title, commands: [start, ...add] };
+}
+
+function confSteps(host: string, world: World, change: Change): Step[] {
+  const { file, reader } = etcdConfOf(world, host);
+  const edit = fileWithJoining(host, file, change, (text, name) =>
+    addInitialMember(text, joiningMember(name, world, change), reader),
+  );
+  const title = `put ${(change.joins ?? []).join(", ")} into ETCD_INITIAL_CLUSTER (etcd is not restarted)`;
+  return edit ? [fileEditStep(host, edit, title, [])] : [];
+}

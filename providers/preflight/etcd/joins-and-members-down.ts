@@ -1,0 +1,60 @@
+/** May a member be joined again? And what is told of members that are down, as acknowledged. */
+import type { PreflightCheck } from "../../change/judgement.ts";
+import { membersFitting, stayingEtcd } from "../../change/members.ts";
+import { nobodyLeaves } from "../../change/planner.ts";
+import { type Change, type World, memberDownRisk } from "../../change/world.ts";
+import { objectionsOfHost, objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
+import { isReachable } from "../../openshift/host/facts.ts";
+import { hasRole } from "../../openshift/host/roles.ts";
+import { escapeControls } from "../../text/quote.ts";
+import { Refusal } from "../../text/refusal.ts";
+
+export const checkJoins: PreflightCheck = (world, change) => {
+  const { joins = [] } = change;
+  const members = stayingEtcd(world, change)?.etcd.members;
+  if (joins.length === 0 || members === undefined) return {};
+  const memberOf = (host: string) => membersFitting(host, change, members)[0];
+  const missing = joins.filter((host) => memberOf(host) === undefined);
+  const hosts = joins.flatMap((host) => [...objectionsOfHost(host, world, change)]);
+  // other checks report what is wrong with the members that stay
+  const others = missing
+    .slice(0, 1)
+    .flatMap((host) => objectionsOfMembers(host, world, change))
+    .filter(({ about }) => !hasRole(change.stays, about, "etcd"));
+  return {
+    refusals: [...refuseCompany(change, missing), ...hosts, ...others],
+    passing: joins.filter((host) => memberOf(host)?.started === true).flatMap((host) => refuseIllAgain(host, world)),
+  };
+};
+
+/** @param missing those that join and have no member yet */
+function refuseCompany(change: Change, missing: readonly string[]): Refusal[] {
+  const { joins = [], leaves } = change;
+  if (missing.length > 1) {
+    const text = `${missing.join(" and ")} are to join etcd, which takes one at a time: put \`etcd: false\` back into the lines of all but one, run \`pulumi up\`, then the next`;
+    return [new Refusal("join-not-alone", text)];
+  }
+  if (nobodyLeaves(change)) return [];
+  const text = `${joins.join(", ")} joins etcd and ${Object.keys(leaves).join(", ")} leaves in one change: do one, \`pulumi up\`, then the other`;
+  return [new Refusal("join-not-alone", text)];
+}
+
+/** A member that has just joined may still be catching up. */
+function refuseIllAgain(host: string, { hosts }: World): Refusal[] {
+  const facts = hosts[host];
+  if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes("etcd.yaml")) return [];
+  const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdSeen}): repair it, or take it out by \`etcd: false\` in its line`;
+  return [new Refusal("join-unfinished", text, { about: host })];
+}
+
+export const checkMembersDown: PreflightCheck = ({ hosts }, { down = [], settings }) => {
+  const skipped = down.map((name) => {
+    const facts = hosts[name];
+    const why = isReachable(facts) ? (facts.etcd?.detail ?? facts.etcdSeen) : escapeControls(facts?.unreachable ?? "");
+    return `the etcd member of ${name} is down (${why}), as acknowledged: it counts against the quorum, and its /etc/etcd is neither backed up nor edited until it is back`;
+  });
+  const needless = settings.acknowledge
+    .filter((risk) => risk.startsWith(memberDownRisk("")) && !down.some((name) => risk === memberDownRisk(name)))
+    .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
+  return { notes: [...skipped, ...needless] };
+};

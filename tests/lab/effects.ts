@@ -30,7 +30,7 @@ const changingVerbs = {
 };
 /** A verb and what follows it, up to the next option. */
 const changePatterns = Object.entries(changingVerbs).map(
-  ([program, some]) => [program, new RegExp(`^${program} (?:.* )?((?:${some})(?: [^- ]\\S*)*)`)] as const,
+  ([program, some]) => [program, new RegExp(`^${program} (?:.* )?((?:${some})(?: [^-' ]\\S*)*)`)] as const,
 );
 
 /** What a command line changes: `oc delete node master-3.example.com`. */
@@ -46,9 +46,19 @@ const changesIn = (command: string): string[] =>
  */
 const unlessAlreadySo = new Map([["oc patch endpoints kubernetes", "jsonpath={range .subsets[0].addresses[*]}"]]);
 
+/** A restart tells in words what it does on a load balancer whose socket cannot take a server out. */
+const takenOutByEdit = /^(\S+): `disabled` on its server lines, reload$/;
+
 /** Without what explains them. */
 const commandsOf = (steps: readonly StepDocument[]): string[] =>
-  steps.flatMap(({ commands }) => commands.flatMap((line) => line.replace(/(?:^| )#.*/, "").split("; ")));
+  steps.flatMap(({ commands }) =>
+    commands.flatMap((line) =>
+      line
+        .replace(takenOutByEdit, "systemctl reload haproxy")
+        .replace(/(?:^| )#.*/, "")
+        .split("; "),
+    ),
+  );
 
 export class ObservedEffects {
   readonly #before: ReadonlyMap<string, ReadonlySet<string>>;
@@ -76,7 +86,11 @@ export class ObservedEffects {
       const { output } = await runScriptOn(host, `cat ${commandsLog}`);
       commands.push(...output.split("\n"));
       const hostSteps = steps.filter((step) => step.host.startsWith(`${host}.`));
-      wrong.push(...fileDifferences(host, changedOn(before, await fingerprintOf(host)), hostSteps));
+      const isSwitched = steps.some((step) =>
+        step.commands.some((line) => takenOutByEdit.exec(line)?.[1]?.startsWith(`${host}.`)),
+      );
+      const changed = changedOn(before, await fingerprintOf(host));
+      wrong.push(...fileDifferences(host, changed, hostSteps, isSwitched ? ["/etc/haproxy/haproxy.cfg"] : []));
     }
     const [done, planned] = [new Set(commands.flatMap(changesIn)), new Set(commandsOf(steps).flatMap(changesIn))];
     const wasTried = (action: string): boolean => {
@@ -99,18 +113,27 @@ const changedOn = (before: ReadonlySet<string>, now: readonly string[]): string[
   return paths.filter((path) => !paths.some((location) => location.startsWith(`${path}/`)));
 };
 
-function fileDifferences(host: string, changed: readonly string[], steps: readonly StepDocument[]): string[] {
+/** @param besides files that steps of other hosts edit there */
+function fileDifferences(
+  host: string,
+  changed: readonly string[],
+  steps: readonly StepDocument[],
+  besides: readonly string[],
+): string[] {
   const kept = changed.filter((path) => path.includes(".before-"));
   const edited = new Set(steps.flatMap(({ files }) => files.map(({ path }) => path)));
   const commands = commandsOf(steps).filter((command) => !command.startsWith("tar -c"));
   const words = new Set(commands.flatMap((command) => command.split(" ").map((word) => word.replace(/^\/?/, "/"))));
   // a folder that a command names, with all that is in it
   const isNamed = (path: string): boolean => path !== "" && (words.has(path) || isNamed(path.replace(/\/[^/]*$/, "")));
+  // the folder that a file is moved out of
+  const isLeft = (path: string): boolean => commands.some((command) => new RegExp(`^mv ${path}/[^/ ]+ `).test(command));
   // a service that is disabled loses its link
   const isLink = (path: string) => path.endsWith(".target.wants") && words.has("/disable");
   return [
     ...changed
-      .filter((path) => !kept.includes(path) && !edited.has(path) && !isNamed(path) && !isLink(path))
+      .filter((path) => !kept.includes(path) && !edited.has(path) && !besides.includes(path))
+      .filter((path) => !isNamed(path) && !isLeft(path) && !isLink(path))
       .map((path) => `${host}: not planned: ${path}`),
     ...[...edited].filter((path) => !changed.includes(path)).map((path) => `${host}: not edited: ${path}`),
     ...[...edited]

@@ -69,9 +69,15 @@ export class TestStack {
     return this;
   }
 
-  /** Deletes the line of a master, as the administrator does. */
-  drop(master: string): this {
-    return this.edit((text) => text.replace(new RegExp(`^    ${master}\\.example\\.com: .*\\n`, "m"), ""));
+  /** Deletes the line of a master or a host of etcd, as the administrator does. */
+  drop(host: string): this {
+    return this.edit((text) => text.replace(new RegExp(`^ {4,6}${host}\\.example\\.com: .*\\n`, "m"), ""));
+  }
+
+  /** Writes `etcd: false` into a master's line, or takes it out again. */
+  withMember(master: string, has: boolean): this {
+    const line = new RegExp(`^( {4}${master}\\.example\\.com: .*?)(?:, etcd: false)? ?}`, "m");
+    return this.edit((text) => text.replace(line, has ? "$1}" : "$1, etcd: false}"));
   }
 
   acknowledge(...risks: readonly string[]): this {
@@ -292,21 +298,21 @@ export const memberIdsOn = async (host: string): Promise<string[]> =>
     .map((line) => line.split(",")[0] ?? "")
     .sort();
 
-/** The masters of the lab that have a member, with its id, as the member of a host lists them. */
-async function memberIdsByMaster(host: string): Promise<Map<string, string>> {
+/** The hosts of the lab that have a member, with its id, as the member of a host lists them. */
+export async function memberIdsByHost(host: string): Promise<Map<string, string>> {
   const listed = (await askEtcdctl(host, "member list")).output.split("\n");
   return new Map(
-    Object.entries(labHosts(7)).flatMap(([name, address]) => {
-      const line = isMasterName(name) ? listed.find((name) => name.includes(`//${address}:2380`)) : undefined;
+    Object.entries(everyHost).flatMap(([name, address]) => {
+      const line = listed.find((entry) => entry.includes(`//${address}:2380`));
       return line === undefined ? [] : [[name, line.split(",")[0] ?? ""] as const];
     }),
   );
 }
 
-/** Restarts etcd on a master, and waits until its member is healthy. */
+/** Restarts etcd on a host, and waits until its member is healthy. */
 export async function restartEtcd(name: string): Promise<void> {
   const old = (await runScriptOn(name, "pidof etcd")).output;
-  await runScriptOn(name, "master-restart etcd");
+  await runScriptOn(name, isMasterName(name) ? "master-restart etcd" : "systemctl restart etcd");
   await eventually(`etcd of ${name} is back`, 120, async () => {
     const [{ output: pid }, { output }] = [
       await runScriptOn(name, "pidof etcd"),
@@ -316,16 +322,16 @@ export async function restartEtcd(name: string): Promise<void> {
   });
 }
 
-/** The master whose member leads etcd, and all members' ids. */
+/** The host whose member leads etcd, and all members' ids. */
 async function etcdLeadership(through: string): Promise<{ leader: string | undefined; members: Map<string, string> }> {
-  const members = await memberIdsByMaster(through);
+  const members = await memberIdsByHost(through);
   const { output } = await askEtcdctl(through, "endpoint status -w json");
   const id = BigInt(/"leader":(\d+)/.exec(output)?.[1] ?? "0").toString(16);
   return { leader: [...members].find(([, member]) => member === id)?.[0], members };
 }
 
 /**
- * Gives one of these masters the leadership of etcd, as it would have come by itself. Without `move-leader`, which 3.2
+ * Gives one of these hosts the leadership of etcd, as it would have come by itself. Without `move-leader`, which 3.2
  * has not, a leader that ends hands it to whoever has been connected for longest: each is restarted once at most.
  */
 export async function makeLeader(...wanted: readonly [string, ...string[]]): Promise<void> {

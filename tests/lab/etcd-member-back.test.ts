@@ -1,0 +1,69 @@
+/**
+ * The damaged member of a stock master is taken out and brought back, with etcd 3.2.32; the master serves all along.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { resetLab } from "../../lab/lab.ts";
+import { assertDoneWithoutRisks, assertMembers, assertNothingToDo, besideClients, refusedPreview } from "./members.ts";
+import { TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "./stack.ts";
+
+const threeMasters = ["master-0", "master-1", "master-2"];
+const others = threeMasters.slice(1);
+let stack: TestStack;
+let oldMember: string | undefined;
+
+test("a damaged member is refused with both ways on, and leaves by `etcd: false`; the authority moves first", async () => {
+  await resetLab({ masters: 3 });
+  stack = await TestStack.create("member-back", 3);
+  assertSucceeded(await stack.up());
+  await makeLeader("master-1", "master-2");
+  oldMember = (await memberIdsByHost("master-1")).get("master-0");
+  await runScriptOn(
+    "master-0",
+    "for f in /var/lib/etcd/member/wal/*.wal; do echo damaged >$f; done; pkill -KILL -x etcd",
+  );
+  await eventually(
+    "its etcd has ended",
+    60,
+    async () => (await runScriptOn("master-0", "ss -Hltn 'sport = :2379'")).output || undefined,
+  );
+  assert.match(
+    await refusedPreview(stack),
+    /acknowledge `member-down:master-0\.example\.com`; `etcd: false` in its line/,
+  );
+
+  stack.withMember("master-0", false).acknowledge("below-three-masters", "even-members");
+  await besideClients("a damaged member leaves", others, async () => {
+    await stack.killedBy("EtcdMembership:remove-member:in:kill-engine");
+    const ran = await stack.upInBrief();
+    assertSucceeded(ran);
+    assert.match(ran.output, /master-0\.example\.com is out of etcd/);
+  });
+  await assertMembers(others, threeMasters);
+  const there = await runScriptOn(
+    "master-0",
+    "ls /etc/origin/node/pods/*.yaml; oc get node master-0.example.com --no-headers",
+  );
+  assert.match(there.output, /^\S+apiserver\.yaml\n\S+controller\.yaml\nmaster-0\.example\.com +Ready /);
+  assert.deepEqual((await stack.outputs())["certificateAuthorities"], {
+    openshift: "master-0.example.com",
+    etcd: "master-1.example.com",
+  });
+  await assertDoneWithoutRisks(stack);
+});
+
+test("without the key it joins again, as a new member on an empty folder, through kills", async () => {
+  stack.withMember("master-0", true);
+  await besideClients("it joins again", threeMasters, async () => {
+    // the pod is on, and its member is not added yet
+    await stack.killedBy("EtcdMembership:join-member:in:kill-engine");
+    await stack.killedBy("MasterConfig:restart-master:in:kill-engine");
+    const ran = await stack.upInBrief();
+    assertSucceeded(ran);
+    assert.match(ran.output, /master-0\.example\.com is in etcd again/);
+  });
+  await assertMembers(threeMasters, threeMasters);
+  assert.notEqual((await memberIdsByHost("master-1")).get("master-0"), oldMember);
+  assert.match((await runScriptOn("master-0", "cat /var/lib/etcd/member.removed-*/wal/*.wal")).output, /^damaged/);
+  await assertNothingToDo(stack);
+});

@@ -1,0 +1,70 @@
+/**
+ * etcd 3.3.25 on two masters and one other host. That host leads, and leaves in the first `up` after an update; then
+ * etcd goes down to one member, and back to two.
+ */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { workFolder } from "../../lab/cluster.ts";
+import { resetLab } from "../../lab/lab.ts";
+import {
+  assertDoneWithoutRisks,
+  assertEtcdServiceOff,
+  assertMembers,
+  assertNothingToDo,
+  besideClients,
+  refusedPreview,
+  upAsPlanned,
+} from "./members.ts";
+import { TestStack, assertSucceeded, makeLeader } from "./stack.ts";
+
+const threeMasters = ["master-0", "master-1", "master-2"];
+const fewer = ["below-three-masters", "even-members"];
+let stack: TestStack;
+
+/** Earlier releases kept no list of the hosts of etcd. */
+async function makeStateOld(): Promise<void> {
+  const file = join(workFolder, "exported.json");
+  assertSucceeded(await stack.pulumi("stack", "export", "--stack", stack.name, "--file", file));
+  const text = readFileSync(file, "utf8");
+  assert.match(text, /"etcdHosts"/);
+  writeFileSync(
+    file,
+    JSON.stringify(JSON.parse(text), (key, value: unknown) => (key === "etcdHosts" ? undefined : value)),
+  );
+  assertSucceeded(await stack.pulumi("stack", "import", "--stack", stack.name, "--file", file));
+}
+
+test("a living host that leads leaves as planned, though the state has no address of it", async () => {
+  await resetLab({ masters: 3, shape: ["etcd-mixed"], etcd: "3.3.25" });
+  stack = await TestStack.create("mixed", 3);
+  assertSucceeded(await stack.up());
+  await makeStateOld();
+  await makeLeader("etcd-2");
+  stack.drop("etcd-2").acknowledge(...fewer);
+  await besideClients("the leader of 3.3.25 leaves", ["master-0", "master-1", "etcd-2"], async () => {
+    const { plan, ran } = await upAsPlanned(stack, Object.keys(stack.hosts));
+    assert.equal(plan.title, "Retire etcd-2.example.com (192.168.55.43), a host of etcd");
+    assert.match(ran.output, /move etcd's leadership from etcd-2/);
+  });
+  await assertMembers(["master-0", "master-1"], threeMasters);
+  await assertEtcdServiceOff("etcd-2");
+  await assertNothingToDo(stack);
+});
+
+test("a master's healthy member leaves alone, and is the second member again only when that is acknowledged", async () => {
+  await makeLeader("master-1");
+  stack.withMember("master-1", false);
+  await besideClients("a master's member leaves", ["master-0", "master-1"], async () => {
+    await stack.killedBy("EtcdMembership:move-leader:in:kill-engine");
+    assertSucceeded(await stack.up());
+  });
+  await assertMembers(["master-0"], threeMasters);
+
+  assert.match(await refusedPreview(stack.withMember("master-1", true)), /acknowledge `second-member`/);
+  await upAsPlanned(stack.acknowledge("second-member"), Object.keys(stack.hosts));
+  // master-2 never had a member, and gets none
+  await assertMembers(["master-0", "master-1"], threeMasters);
+  await assertDoneWithoutRisks(stack);
+});

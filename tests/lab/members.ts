@@ -1,0 +1,102 @@
+/** What the stories of etcd's members share: clients and writers beside a run, and what the hosts say afterwards. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { everyHost, isMasterName, qualifiedName, workFolder } from "../../lab/cluster.ts";
+import { loadInWords, startLoad } from "../../lab/load.ts";
+import { stackFiles } from "../../lab/stack.ts";
+import { startWriter, writtenInWords } from "../../lab/writer.ts";
+import { planVariable } from "../../providers/lifecycle/approval.ts";
+import { inventoryGroups, readInventories } from "../../providers/openshift/inventory/files.ts";
+import { type PlanDocument, planSchema } from "../../providers/pages/document.ts";
+import { approvedVariable } from "../../providers/remote/record/origin.ts";
+import { ObservedEffects } from "./effects.ts";
+import { type PulumiRun, type TestStack, askEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
+
+/**
+ * Does the work beside clients of both load balancers, none of whose requests may fail, and beside writers to these
+ * members, none of whose acknowledged writes may be lost. The first member reads them back.
+ */
+export async function besideClients(
+  what: string,
+  members: readonly string[],
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const addresses = members.map((host) => everyHost[host] ?? "");
+  const load = await startLoad(["192.168.55.5:8443", "192.168.55.6:8443"], { fresh: 200, kept: 200, reads: 1000 });
+  const writer = startWriter(addresses, 2, 100);
+  const started = Date.now();
+  const [done] = await Promise.allSettled([work()]);
+  const [clients, written] = await Promise.all([load.stop(), writer.stop(addresses[0] ?? "")]);
+  if (done.status === "rejected") throw done.reason;
+  const took = ((Date.now() - started) / 1000).toFixed(0);
+  console.log(`${what}: ${took} s; clients: ${loadInWords(clients)}; ${writtenInWords(written)}`);
+  assert.deepEqual(clients.failed, []);
+  assert.deepEqual(written.lost, []);
+  assert.ok(written.acknowledged > 50, writtenInWords(written));
+}
+
+/** Previews, and carries out exactly that plan: what changes on these hosts must be what it says. */
+export async function upAsPlanned(
+  stack: TestStack,
+  watched: readonly string[],
+): Promise<{ plan: PlanDocument; ran: PulumiRun }> {
+  const effects = await ObservedEffects.on(watched);
+  const planFile = join(workFolder, "plan.json");
+  assertSucceeded(await stack.with({ [planVariable]: planFile }, () => stack.previewInBrief()));
+  const plan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
+  const ran = await stack.with({ [planVariable]: planFile, [approvedVariable]: plan.plan }, () => stack.up());
+  assertSucceeded(ran);
+  assert.deepEqual(await effects.against(plan), []);
+  return { plan, ran };
+}
+
+export async function assertNothingToDo(stack: TestStack): Promise<void> {
+  const ran = await stack.up();
+  assertSucceeded(ran);
+  assert.match(ran.output, /^Resources:\n +\d+ unchanged$/m, ran.output.slice(-6000));
+}
+
+/** Once a change is done, its risks need no acknowledgement any more. */
+export async function assertDoneWithoutRisks(stack: TestStack): Promise<void> {
+  await assertNothingToDo(stack);
+  assert.match((await stack.acknowledge().previewInBrief()).output, /Nothing to do: /);
+}
+
+/** @returns what was printed, on one line */
+export async function refusedPreview(stack: TestStack): Promise<string> {
+  const ran = await stack.previewInBrief();
+  assert.notEqual(ran.code, 0, ran.output.slice(-4000));
+  return ran.output.replace(/\s+/g, " ");
+}
+
+export const groupInInventory = (group: string): string[] =>
+  inventoryGroups(readInventories([{ path: "hosts", text: readFileSync(stackFiles.inventory, "utf8") }]))[group] ?? [];
+
+const hostsIn = (text: string): string[] =>
+  [...text.matchAll(/(?:\/\/|[=,])((?:master|etcd)-\d)\.example\.com(?::2379|=)/g)]
+    .map(([, host = ""]) => host)
+    .toSorted();
+
+/** etcd, its members' files, the APIs' lists, flannel and the inventory all have these members, and no other. */
+export async function assertMembers(members: readonly string[], masters: readonly string[]): Promise<void> {
+  const wanted = members.toSorted();
+  const named = async (host: string, script: string): Promise<void> =>
+    assert.deepEqual(hostsIn((await runScriptOn(host, script)).output), wanted, `${host}: ${script}`);
+  for (const host of members) {
+    assert.deepEqual([...(await memberIdsByHost(host)).keys()].toSorted(), wanted, host);
+    assert.match((await askEtcdctl(host, "endpoint health 2>&1")).output, /is healthy/, host);
+    await named(host, "grep '^ETCD_INITIAL_CLUSTER *=' /etc/etcd/etcd.conf | tr -d ' '");
+  }
+  for (const host of [...masters, "node-0"]) {
+    if (isMasterName(host)) await named(host, "grep :2379 /etc/origin/master/master-config.yaml");
+    await named(host, "grep ^FLANNEL_ETCD_ENDPOINTS= /etc/sysconfig/flanneld");
+  }
+  assert.deepEqual(groupInInventory("etcd"), wanted.map(qualifiedName));
+  assert.deepEqual(groupInInventory("masters"), masters.map(qualifiedName));
+}
+
+export async function assertEtcdServiceOff(host: string): Promise<void> {
+  const { output } = await runScriptOn(host, "systemctl is-enabled etcd; pidof etcd; ss -Hltn 'sport = :2379'");
+  assert.equal(output, "disabled\n");
+}

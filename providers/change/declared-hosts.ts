@@ -1,7 +1,7 @@
 /** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
 import { filterKeys, mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { hostsOfMembers } from "../openshift/host/identity.ts";
+import { hostsOfStayingMembers } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { Change } from "./world.ts";
 
@@ -53,7 +53,7 @@ function isItselfWithoutEtcd(name: string, declared: string | undefined, change:
   const leaving = change.leaves[name];
   if (leaving === undefined || leaving.roles.includes("master")) return false;
   const isThere = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
-  return isThere && !(name in hostsOfMembers({ ...change, leaves: {} }));
+  return isThere && !(name in hostsOfStayingMembers(change));
 }
 
 /** The change without the leaving hosts that have a successor: no plan is ever made for them. */

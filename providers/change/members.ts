@@ -7,7 +7,7 @@ import type { ObservedMember, RemovalQuestion } from "../openshift/etcd/quorum.t
 import { clientUrl } from "../openshift/etcd/shell.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { type KnownHosts, hostsOfMembers, identityOf } from "../openshift/host/identity.ts";
+import { type KnownHosts, hostsOfMembers, hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
 import { leavingMembers, withRole } from "../openshift/host/roles.ts";
 import type { EtcdFacts } from "../openshift/master/facts.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
@@ -67,7 +67,7 @@ export function hasMember(name: string, world: World, change: Change): boolean |
 /** The members of the staying hosts, by host name. */
 export function stayingMembers(world: World, change: Change): Record<string, { id: string; peerURL: string }> {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  return mapValues(hostsOfMembers({ ...change, leaves: {} }), (_address, name) => {
+  return mapValues(hostsOfStayingMembers(change), (_address, name) => {
     const member = memberOfHost(name, change, members);
     return member && { id: member.id, peerURL: member.peerURLs[0] ?? "" };
   });

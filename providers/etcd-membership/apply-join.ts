@@ -16,6 +16,8 @@ type JoinStep = Step<"join-member">;
 /** Seconds for the kubelet's longest back-off, and for the copy of etcd's data. */
 const catchUpSeconds = 600;
 
+const addedAnswer = " added to cluster ";
+
 /**
  * The pod is switched on before its member is added, and fails until then. So no kill leaves a member that counts for
  * the quorum and that nobody starts: with two members, no later run could mend that.
@@ -23,7 +25,8 @@ const catchUpSeconds = 600;
  */
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
   const end = Date.now() + etcdPatience * 1000;
-  const added = await waitForAnswer<AddedMember | Refusal[]>(
+  // ends with the revision that the new member must reach
+  const added = await waitForAnswer<string | Refusal[]>(
     context,
     `${step.host} is a member of etcd`,
     etcdPatience,
@@ -31,36 +34,29 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       context.session.forget();
       const { world, change } = await context.session.look(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
-      const member = etcd && memberOfHost(step.host, change, etcd.members);
-      if (etcd && member) return { done: { all: etcd.members.map(({ id }) => id), revision: revisionOf(etcd.status) } };
+      const done = { done: revisionOf(etcd?.status) };
+      if (etcd && memberOfHost(step.host, change, etcd.members)) return done;
       const refusals = objectionsOfMembers(step.host, world, change);
       if (refusals.length > 0)
         return Date.now() >= end ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
-      return { seen: await startAndAdd(context, step) };
+      const output = await startAndAdd(context, step);
+      // with two members, etcd says nothing more until the new one runs
+      return output.includes(addedAnswer) ? done : { seen: output };
     },
     growingPause,
   );
   if (Array.isArray(added))
     throw Refusal.ofAll("join-unsafe", added, `refused, ${step.host} was not added to etcd; seen just before: `);
   await enableEtcdPod(context, step.host);
-  await waitUntilInStep(context, step.host, added.revision);
-  await waitUntilSettled(context, added.all);
+  await waitUntilSettled(context, await waitUntilInStep(context, step.host, added));
 }
 
-/** etcd, once it lists the new member. */
-interface AddedMember {
-  /** The ids of all members. */
-  readonly all: readonly string[];
-  /** Decimal; empty: unknown. */
-  readonly revision: string;
-}
-
-/** @returns etcdctl's output; only the member list tells whether the member was added */
+/** @returns etcdctl's output; unless that says so, only the member list tells whether the member was added */
 async function startAndAdd(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
   const words = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
   const output = await requestMemberChange(context, through, words, `adding the etcd member of ${host}`);
-  if (/ added to cluster |already exists/i.test(output) || passingAnswers.test(output)) return output;
+  if (output.includes(addedAnswer) || /already exists/i.test(output) || passingAnswers.test(output)) return output;
   throw new Error(`etcd on ${through} did not add the member of ${host}: ${output}`);
 }
 
@@ -71,12 +67,13 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
   await hostOfChange(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
 }
 
-async function waitUntilInStep(context: StepContext, host: string, revision: string): Promise<void> {
+/** @returns the ids of all members */
+function waitUntilInStep(context: StepContext, host: string, revision: string): Promise<string[]> {
   const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`master-logs etcd etcd\` there tells why not; \`etcd: false\` takes it out again)`;
-  await waitForAnswer(context, what, catchUpSeconds, async () => {
+  return waitForAnswer(context, what, catchUpSeconds, async () => {
     const { etcd, seen } = await askMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
     const has = revisionOf(etcd.status);
-    return BigInt(has) >= BigInt(revision) ? { done: true } : { seen: `revision ${has}` };
+    return BigInt(has) >= BigInt(revision) ? { done: etcd.members.map(({ id }) => id) } : { seen: `revision ${has}` };
   });
 }

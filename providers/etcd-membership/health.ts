@@ -122,13 +122,12 @@ function inDays(seconds: number): string {
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
-/** A member that is taken out on its own may be the damaged one, if at least two that stay hold the same. */
+/** Members that are taken out on their own may be the damaged ones, if those that stay agree and are the majority. */
 function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const groups = differingData(survey);
-  const others = groups
-    .map(({ names }) => names.filter((name) => !leavingMembers(change).includes(name)))
-    .filter((names) => names.length > 0);
-  if (groups.length === 0 || (others.length === 1 && others.flat().length > 1)) return [];
+  const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
+  const all = groups.flatMap(({ names }) => names);
+  if (groups.length === 0 || (others.length === 0 && 2 * (kept?.names.length ?? 0) > all.length)) return [];
   const each = groups.map(({ hash, names: some }) => `${some.join(" and ")} ${hash}`).join(", ");
   return [
     new Refusal(

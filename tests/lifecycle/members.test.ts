@@ -395,7 +395,7 @@ describe("a master with `etcd: false`", () => {
     );
   });
 
-  it("may hold other data than the rest, who must agree", async () => {
+  it("may hold other data than the rest, who must agree and be the majority", async () => {
     const surveyed = (world: World, hashes: readonly string[]): World => {
       const members = hashes.map((hash, n) => {
         const { status } = ifReachable(world.hosts[master(n)])?.etcd ?? {};
@@ -413,8 +413,10 @@ describe("a master with `etcd: false`", () => {
     const stack = withMember(await adopted(), 3, false);
     stack.world = surveyed(stack.world, ["1", "1", "2", "1"]);
     assert.match(await refusalOf(stack), /hold different data/);
+    stack.world = surveyed(stack.world, ["1", "1", "2", "2"]);
+    assert.match(await refusalOf(accepting(withMember(stack, 2, false), ...fewer)), /hold different data/);
     stack.world = surveyed(stack.world, ["1", "1", "1", "2"]);
-    await succeeds(stack);
+    await succeeds(withMember(stack, 2, true));
   });
 
   it("joins again without the key, and every file is as before but for its own state", async () => {

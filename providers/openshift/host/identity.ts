@@ -57,6 +57,9 @@ export const hostsOfMembers = (change: KnownHosts): HostAddresses => {
   return { ...allWithRole(change, "etcd"), ...filterKeys(addressesOf(change.stays), (name) => besides.includes(name)) };
 };
 
+/** Those of them that keep it. */
+export const hostsOfStayingMembers = (change: KnownHosts): HostAddresses => hostsOfMembers({ ...change, leaves: {} });
+
 /** The name of a declared host's Node. */
 export const nodeNameOf = (name: string, { called }: Pick<KnownHosts, "called">): string =>
   called?.[name]?.node ?? name;

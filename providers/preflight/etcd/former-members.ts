@@ -4,7 +4,7 @@ import { filterKeys } from "../../collections.ts";
 import { hostAndPort } from "../../openshift/etcd/conf.ts";
 import { isAddressOf } from "../../openshift/host/addresses.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
-import { hostsOfMembers, identityOf } from "../../openshift/host/identity.ts";
+import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../../openshift/host/identity.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf, stayingMasters } from "../../openshift/host/roles.ts";
 import { clientUrls } from "../../openshift/master/config.ts";
 import { isAddress, isHostName } from "../../settings.ts";
@@ -60,7 +60,7 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
 
 /** Otherwise a URL that fits no member may be a member's under a name that is not known here. */
 function areAllMembersListed(world: World, change: Change): boolean {
-  const members = Object.keys(hostsOfMembers({ ...change, leaves: {} })).map((name) => identityOf(name, change));
+  const members = Object.keys(hostsOfStayingMembers(change)).map((name) => identityOf(name, change));
   return stayingMasters(change).every((master) => {
     const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
     const listed = (unlessRefused(() => clientUrls(text)) ?? []).map((url) => hostAndPort(url)?.host ?? "");

@@ -4,7 +4,7 @@ import type { Change, World } from "../../change/world.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { hostsOfMembers, nodeNameOf } from "../../openshift/host/identity.ts";
+import { hostsOfStayingMembers, nodeNameOf } from "../../openshift/host/identity.ts";
 import { allWithRole, hasRole, isEtcdApart, stayingMasters } from "../../openshift/host/roles.ts";
 import { clientUrls, masterCountOf } from "../../openshift/master/config.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -58,7 +58,7 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   const count = unlessRefused(() => masterCountOf(config.text));
   const urls = unlessRefused(() => clientUrls(config.text))?.length;
   const expected = stayingMasters(change).length;
-  const members = Object.keys(hostsOfMembers({ ...change, leaves: {} })).length;
+  const members = Object.keys(hostsOfStayingMembers(change)).length;
   if (count !== undefined && count !== expected)
     yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
   if (urls !== undefined && urls !== members)

@@ -8,7 +8,7 @@ import { addressPart } from "../../../openshift/haproxy/servers.ts";
 import { apiLines, identityAtBalancer } from "../../../openshift/haproxy/switch.ts";
 import { canonicalAddress, isIpLiteral } from "../../../openshift/host/addresses.ts";
 import { type HostAddresses, isReachable } from "../../../openshift/host/facts.ts";
-import { hostsOfMembers, identityOf } from "../../../openshift/host/identity.ts";
+import { hostsOfStayingMembers, identityOf } from "../../../openshift/host/identity.ts";
 import { stayingMasters } from "../../../openshift/host/roles.ts";
 import type { Inventories } from "../../../openshift/inventory/files.ts";
 import { pythonString } from "../../../openshift/inventory/model/host-names.ts";
@@ -57,7 +57,7 @@ const sightingAt = (
 
 /** Every sighting of a host that is none of `known`, by whichever of name and address there is. */
 export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
-  const all = { ...known, ...hostsOfMembers({ ...change, leaves: {} }) };
+  const all = { ...known, ...hostsOfStayingMembers(change) };
   const knownWords = new Set(
     Object.entries(all).flatMap(([name, address]) =>
       [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),

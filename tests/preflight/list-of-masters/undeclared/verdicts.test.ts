@@ -119,11 +119,11 @@ function runUp(world: World, change: Change): { world: World; change: Change; re
   };
 }
 
-/** The cluster's facts without those that depend on time, and without the pods of a deleted Node. */
+/** The cluster's facts without those that depend on time, kept copies, and the pods of a deleted Node. */
 const shown = ({ hosts, balancers, nodes, inventory, cluster }: World) =>
   JSON.parse(
     JSON.stringify({ hosts, balancers, nodes, inventory, cluster }, (key, value: unknown) =>
-      ["listeners", "configChanged", "stats"].includes(key) || (key === "pods" && !Array.isArray(value))
+      ["listeners", "configChanged", "stats", "former"].includes(key) || (key === "pods" && !Array.isArray(value))
         ? undefined
         : key === "disabledPods" || key === "addresses"
           ? (value as string[]).toSorted()

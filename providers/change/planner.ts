@@ -10,7 +10,11 @@ import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "./world.ts";
 
 /** Runs a pure editor on a host's file, and puts host and path in front of its refusal. */
-function editOfHostFile(host: string, file: FileFacts, edit: (text: string) => string): FileReplacement | undefined {
+export function editOfHostFile(
+  host: string,
+  file: FileFacts,
+  edit: (text: string) => string,
+): FileReplacement | undefined {
   const after = refusedAt(`${host}: ${file.path}`, () => edit(file.text));
   return after === file.text ? undefined : { before: file, after };
 }

@@ -1,7 +1,7 @@
 /** Plans the return of a master's member: its files ready, the member added and in step, the others' etcd.conf. */
 import { joiningMember } from "../change/joining.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
-import { fileEditStep, fileWithJoining, stayingMasterFacts } from "../change/planner.ts";
+import { editOfHostFile, fileEditStep, fileWithJoining, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { ListedMember } from "../openshift/etcd/answers.ts";
@@ -29,16 +29,16 @@ export const planJoins: Planner = (world, change) => {
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes("etcd.yaml")) return [];
     const join = joinStep(host, joiningMember(host, world, change), view.host, member);
-    return member === undefined ? [...preparingSteps(host, view.etcd.members, world, change), join] : [join];
+    return member === undefined ? [...preparingSteps(host, view.etcd.members, world), join] : [join];
   });
   return [...own, ...Object.keys(withRole(change.stays, "etcd")).flatMap((host) => confSteps(host, world, change))];
 };
 
 /** etcd.conf comes before the data goes: started on an empty folder with the old file, etcd would found a cluster. */
-function preparingSteps(host: string, members: readonly ListedMember[], world: World, change: Change): Step[] {
+function preparingSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
   const facts = stayingMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);
-  const edit = fileWithJoining(host, file, { ...change, joins: [host] }, (text) => confForJoining(text, members));
+  const edit = editOfHostFile(host, file, (text) => confForJoining(text, members));
   const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";
   return [
     ...etcdOffSteps(facts, host),

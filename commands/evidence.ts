@@ -29,6 +29,7 @@ export function evidenceOf(
     // how one from the journals ended is not known
     const isOver = run.end?.result === "done" || run.fromJournals === true;
     if (isOver || String(whoLeaves(run)) !== String(whoLeaves(chosen))) break;
+    if (String(run.begin?.returns) !== String(chosen.begin?.returns)) break;
     attempts.unshift(run);
   }
   const runLines = linesOfRuns(lines, attempts);

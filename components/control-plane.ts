@@ -14,6 +14,7 @@ import { type ControlPlaneSettings, SettingsProvider } from "./given-settings.ts
 import { LoadBalancerPool } from "./load-balancer-pool.ts";
 import { MasterBackup } from "./master-backup.ts";
 import { MasterConfig } from "./master-config.ts";
+import { MasterReturn } from "./master-return.ts";
 import { NodeDrain } from "./node-drain.ts";
 import { NodeRemoval } from "./node-removal.ts";
 import { Preflight } from "./preflight.ts";
@@ -87,16 +88,20 @@ export class ControlPlane extends pulumi.ComponentResource {
     resource((options) => new FlannelNetwork(settings, options));
     const service = resource((options) => new ServiceEndpoints(settings, options));
     resource((options) => new NodeRemoval(settings, options));
+    const { afterwards } = resource((options) => new MasterReturn(settings, options));
     const inventory = resource((options) => new AnsibleInventory(settings, options));
     const report = resource((options) => new RetirementReport(settings, options));
 
     this.masters = preflight.masters.apply((declared) => Object.keys(declared ?? {}).sort());
     this.backups = backup.backups;
     this.snapshot = snapshot.snapshot;
-    this.certificateAuthorities = authority.certificateAuthorities;
-    this.loadBalancers = pulumi.all(Object.fromEntries(pools) as Record<string, LoadBalancerPool["pools"]>);
-    this.etcd = membership.etcd;
-    this.endpoints = service.endpoints;
+    this.certificateAuthorities = afterwards.apply((now) =>
+      now?.certificateAuthorities ? pulumi.output(now.certificateAuthorities) : authority.certificateAuthorities,
+    );
+    const earlier = pulumi.all(Object.fromEntries(pools) as Record<string, LoadBalancerPool["pools"]>);
+    this.loadBalancers = pulumi.all([earlier, afterwards]).apply(([before, now]) => ({ ...before, ...now?.pools }));
+    this.etcd = afterwards.apply((now) => (now?.etcd ? pulumi.output(now.etcd) : membership.etcd));
+    this.endpoints = afterwards.apply((now) => (now?.endpoints ? pulumi.output(now.endpoints) : service.endpoints));
     this.inventory = inventory.inventory;
     this.report = report.report;
     // the effect of a load balancer's own command cannot be read back

@@ -11,6 +11,7 @@ import type { ResourceKind } from "./lifecycle/resource-definition.ts";
 import { loadBalancerPool } from "./load-balancer-pool/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
 import { masterConfig } from "./master-config/resource.ts";
+import { masterReturn } from "./master-return/resource.ts";
 import { nodeDrain } from "./node-drain/resource.ts";
 import { nodeRemoval } from "./node-removal/resource.ts";
 import { preflight } from "./preflight/resource.ts";
@@ -32,6 +33,7 @@ export const resourceChain = [
   flannelNetwork,
   serviceEndpoints,
   nodeRemoval,
+  masterReturn,
   ansibleInventory,
   retirementReport,
 ] as const satisfies readonly ResourceKind[];

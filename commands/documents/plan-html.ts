@@ -1,12 +1,12 @@
 /** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
-import { type PlanDocument, type StepDocument, pointOfNoReturn } from "../../providers/pages/document.ts";
+import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
 import { roundDuration, shortNames } from "../../providers/pages/layout.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 /** @param command does exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
   const { title, standing, parts, seconds, made } = plan;
-  const about = parts.length === 0 ? emptyMarkup : html`<br />About ${roundDuration(seconds)}${pointOfNoReturn(plan)}.`;
+  const about = parts.length === 0 ? emptyMarkup : html`<br />About ${roundDuration(seconds)}${wayBackIn(plan)}.`;
   const body = html`<h1>${title}</h1>
     <p>${standing}${about}</p>
     <p>
@@ -66,7 +66,7 @@ function stepOf({ host, title, commands, notes, files }: StepDocument): Markup {
 
 /** The cluster before and after: each host a box. */
 function clusterDrawing({ cluster, title }: PlanDocument): Markup {
-  const { balancers, masters, etcd, membersLeave = [], membersJoin = [] } = cluster;
+  const { balancers, masters, etcd, membersLeave = [], membersJoin = [], mastersReturn = [] } = cluster;
   const all = [...balancers, ...masters.map(({ name }) => name), ...etcd];
   const short = new Map(shortNames(all).map((name, at) => [all[at], name]));
   const row = (label: string, items: readonly Markup[]): Markup =>
@@ -83,7 +83,7 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
     );
   const masterBoxes = (isAfter: boolean): Markup[] =>
     masters
-      .filter(({ leaves }) => !isAfter || !leaves)
+      .filter(({ name, leaves }) => (isAfter ? !leaves : !mastersReturn.includes(name)))
       .map(({ name, leaves, etcd }) => {
         const isMember = isAfter
           ? membersJoin.includes(name) || (etcd !== "none" && !membersLeave.includes(name))
@@ -98,7 +98,8 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
       <figcaption>${when}</figcaption>
       ${row("Load balancers", above)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", below(isAfter))}
     </figure> `;
-  const changes = masters.some(({ leaves }) => leaves) || membersLeave.length + membersJoin.length > 0;
+  const changes =
+    masters.some(({ leaves }) => leaves) || membersLeave.length + membersJoin.length + mastersReturn.length > 0;
   return html`<div class="cluster" role="group" aria-label="${title}: the cluster">
     ${drawn("Today", false)}${changes ? drawn("Afterwards", true) : emptyMarkup}
   </div>`;

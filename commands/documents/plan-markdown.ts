@@ -1,5 +1,5 @@
 /** A plan as Markdown, for a ticket or a merge request. */
-import { type PlanDocument, type StepDocument, pointOfNoReturn } from "../../providers/pages/document.ts";
+import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
 import { roundDuration } from "../../providers/pages/layout.ts";
 
 /** Text that means nothing to Markdown or HTML, on one line. */
@@ -25,7 +25,7 @@ const list = (title: string, items: readonly string[]): string =>
 export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, standing, parts, seconds } = plan;
   const head = `# ${escapeMarkdown(title)}\n\n${escapeMarkdown(standing)}\n`;
-  const about = `\nAbout ${roundDuration(seconds)}${pointOfNoReturn(plan)}. Plan \`${plan.plan}\`.\n`;
+  const about = `\nAbout ${roundDuration(seconds)}${wayBackIn(plan)}. Plan \`${plan.plan}\`.\n`;
   const below =
     list("Left to you", plan.leftToYou) + list("To know", plan.toKnow) + list("Risks that are accepted", plan.accepted);
   if (parts.length === 0) return `${head}${below}`;

@@ -33,8 +33,8 @@ export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidenc
   const last = runs[runs.length - 1] ?? runs[0];
   const leaves = last.begin?.leaves ?? [];
   const members = (last.begin?.members ?? []).map((name) => `the etcd member of ${name}`);
-  const title =
-    whoLeaves(last).length === 0 ? `Run ${last.run}` : `Retirement of ${[...leaves, ...members].join(", ")}`;
+  const otherwise = last.begin?.returns ? `Return of ${list(last.begin.returns)}` : `Run ${last.run}`;
+  const title = whoLeaves(last).length === 0 ? otherwise : `Retirement of ${[...leaves, ...members].join(", ")}`;
   const proofLines = proof.lines.map((line) => html`${line}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}

@@ -3,6 +3,7 @@ import { homedir } from "node:os";
 import { posix } from "node:path";
 import { type StepContext, hostOfChange, keptCopyPath } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import { placeOfHostVars } from "../openshift/inventory/facts.ts";
 import { commitScript } from "../openshift/inventory/git.ts";
 import { encodeLike, originalBytes, replaceFile } from "../remote/host/files.ts";
 import type { ScriptRunner } from "../remote/host/host.ts";
@@ -49,6 +50,16 @@ export async function moveHostVars(context: StepContext, step: Step<"move-host-v
 if [ -e ${to} ] || [ -L ${to} ]; then echo ${to} is there already >&2; exit 1; fi
 mv -T -- ${path} ${to} && [ ! -e ${path} ] && { [ -e ${to} ] || [ -L ${to} ]; }`;
     await inventoryMachine(context, step).run(script, { what: `moving ${path} aside`, deadline: 30 });
+  }
+}
+
+/** Never in place of variables that are there. */
+export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
+  for (const path of step.paths) {
+    const to = placeOfHostVars(path);
+    const script = sh`if [ -e ${to} ] || [ -L ${to} ]; then echo ${to} is there already >&2; exit 1; fi
+mv -T -- ${path} ${to} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
+    await inventoryMachine(context, step).run(script, { what: `moving ${path} back`, deadline: 30 });
   }
 }
 

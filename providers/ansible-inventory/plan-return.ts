@@ -1,11 +1,20 @@
 /** Plans to put working, declared masters back into the inventory, with their lines from the newest kept copy. */
+import { type Holding, custodyOf, hasSameCertificate } from "../certificate-authority/keeper.ts";
+import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
+import { groupBy } from "../collections.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
-import { type HostIdentity, type KnownHosts, identityOf } from "../openshift/host/identity.ts";
+import { type HostIdentity, type KnownHosts, identityOf, returningMasters } from "../openshift/host/identity.ts";
 import { hasRole, stayingMasters } from "../openshift/host/roles.ts";
 import { type FirstOfGroup, restoreNames } from "../openshift/inventory/edit.ts";
-import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
+import {
+  type InventoryFacts,
+  type InventoryFileFacts,
+  hostVarsOf,
+  inventoryFiles,
+  placeOfHostVars,
+} from "../openshift/inventory/facts.ts";
 import {
   type Inventories,
   type InventoryPart,
@@ -43,7 +52,12 @@ function mastersNotListed(texts: InventoryTexts, change: KnownHosts): string[] {
     );
     return names.filter((name) => !listed.includes(name));
   };
-  return [...new Set([...lacking("masters", stayingMasters(change)), ...lacking("etcd", change.joins ?? [])])];
+  return [
+    ...new Set([
+      ...lacking("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
+      ...lacking("etcd", change.joins ?? []),
+    ]),
+  ];
 }
 
 const groupOfReturn = (name: string, { joins = [] }: Change): string => (joins.includes(name) ? "[etcd]" : "[masters]");
@@ -175,11 +189,23 @@ function ownReturns(inventory: InventoryFacts, change: Change, order: readonly F
   return ownChanges ?? noOwnChanges;
 }
 
+/** A master that comes back may be first again, unless the authority that it handed over has signed since. */
+const holdersAfterReturn = (world: World, change: Change): FirstOfGroup[] =>
+  authorityHolders(world, change).filter(({ group }) => {
+    const { holder, held } = custodyOf(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
+    const isAsNew = ({ serial, certificate }: Holding): boolean =>
+      serial === holder?.serial && hasSameCertificate(certificate, holder.certificate);
+    return !held.some((holding) => holding.host in returningMasters(change) && isAsNew(holding));
+  });
+
 function returnPlan(world: World, change: Change): { steps: Step[]; notes: readonly string[] } {
   const { inventory, ansible } = world;
   if (!isReachable(inventory)) return { steps: [], notes: [] };
-  const missing = missingMasters(inventory, change).filter((name) => isWorkingMaster(world, name, change));
-  const order = missing.length === 0 && !hasUncommittedFiles(inventory, change) ? [] : authorityHolders(world, change);
+  const missing = missingMasters(inventory, change).filter(
+    (name) => name in returningMasters(change) || isWorkingMaster(world, name, change),
+  );
+  const order =
+    missing.length === 0 && !hasUncommittedFiles(inventory, change) ? [] : holdersAfterReturn(world, change);
   const { hosts, texts, from, notes } = restoreMasters(inventory.texts, missing, change, order);
   const edits = [...texts].flatMap(([path, text]) => {
     const file = inventoryFiles(inventory).find((candidate) => candidate.path === path);
@@ -205,7 +231,23 @@ function returnPlan(world: World, change: Change): { steps: Step[]; notes: reado
     { what: "put back", doing: puttingBack },
     change,
   );
-  return { steps: [...edits, ...commits], notes };
+  return { steps: [...hostVarsBack(inventory, change), ...edits, ...commits], notes };
+}
+
+/** The newest variables that `inventory.moveHostVars` moved aside, unless the host has some again. */
+function hostVarsBack(inventory: InventoryFacts, change: Change): Step[] {
+  const { varsAside = [] } = inventory;
+  const paths = Object.keys(varsAside.length === 0 ? {} : returningMasters(change)).flatMap((name) => {
+    const names = presentAndFormerNames(inventory.texts, identityOf(name, change));
+    const there = hostVarsOf(inventory, names);
+    const aside = groupBy(hostVarsOf({ ...inventory, hostVars: varsAside }, names), placeOfHostVars);
+    const isListed = !missingMasters(inventory, change).includes(name);
+    return [...aside].flatMap(([place, [newest]]) => (isListed || there.includes(place) ? [] : newest));
+  });
+  if (paths.length === 0) return [];
+  const { host } = change.settings.inventory;
+  const title = `${paths.join(", ")}: move back into host_vars`;
+  return [{ do: "restore-host-vars", host: host ?? "this machine", local: host === undefined, paths, title }];
 }
 
 /** All that are missing, in one edit of each file. */

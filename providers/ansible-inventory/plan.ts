@@ -39,6 +39,8 @@ declare module "../change/step.ts" {
     "commit-inventory": { readonly commit: InventoryCommit };
     /** Files and folders of `host_vars`, full paths: into a folder beside them that is no host's. */
     "move-host-vars": { readonly paths: readonly string[]; readonly local: boolean };
+    /** The other way round. */
+    "restore-host-vars": { readonly paths: readonly string[]; readonly local: boolean };
   }
 }
 

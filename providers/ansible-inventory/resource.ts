@@ -6,7 +6,7 @@ import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { inventoryGroups } from "../openshift/inventory/files.ts";
 import { firstOfList } from "../text/quote.ts";
-import { commitInventory, replaceInventoryFile, moveHostVars } from "./apply.ts";
+import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
 import { notesOnReturn, planInventoryReturn } from "./plan-return.ts";
 import { planInventory } from "./plan.ts";
 
@@ -33,6 +33,7 @@ export const ansibleInventory = {
     "edit-inventory": { apply: replaceInventoryFile, changes: "host" },
     "commit-inventory": { apply: commitInventory, changes: "host" },
     "move-host-vars": { apply: moveHostVars, changes: "host" },
+    "restore-host-vars": { apply: restoreHostVars, changes: "host" },
   },
   notes: notesOnReturn,
   facts: (world) => {

@@ -9,6 +9,7 @@ import {
   type KnownHosts,
   hostsOfMembers,
   identityOf,
+  returningMasters,
   usualApiPort,
 } from "../openshift/host/identity.ts";
 import {
@@ -43,7 +44,7 @@ type HostsAndCluster = Pick<World, "hosts" | "cluster">;
  */
 export function withSeenNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
-  const hosts = { ...allWithRole(change, "master", "etcd"), ...hostsOfMembers(change) };
+  const hosts = { ...allWithRole(change, "master", "etcd"), ...hostsOfMembers(change), ...returningMasters(change) };
   const identities = Object.entries(hosts).map(([name, address]) => ({
     name,
     address,

@@ -103,8 +103,9 @@ export function answeredBalancer(world: World, change: Change, balancer: string)
 
 export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leaves).length === 0;
 
-/** No host leaves, and no member joins. */
-export const isAtRest = (change: Change): boolean => nobodyLeaves(change) && (change.joins ?? []).length === 0;
+/** No host leaves or comes back, and no member joins. */
+export const isAtRest = (change: Change): boolean =>
+  nobodyLeaves(change) && (change.joins ?? []).length === 0 && change.returns === undefined;
 
 /** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
 export const nobodyEverLeft = (change: Change): boolean =>

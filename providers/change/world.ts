@@ -1,8 +1,10 @@
 /** The facts and the wanted change: all that a plan may know. */
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
+import type { ReturnFacts } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { StoredVolume } from "../node-drain/stored-volumes.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
+import type { NodeMarks } from "../openshift/cluster/node-marks.ts";
 import type { MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
@@ -15,6 +17,7 @@ import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { Leftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { Settings } from "../settings.ts";
 import type { LogIns } from "./log-ins.ts";
+import type { ReturningMasters } from "./returns.ts";
 import type { Step } from "./step.ts";
 import type { UndeclaredFacts } from "./undeclared-facts.ts";
 
@@ -42,6 +45,8 @@ export interface World {
   readonly ansible?: AnsibleAnswer;
   /** Facts about undeclared masters; absent when nobody asked, or there are none. */
   readonly undeclared?: UndeclaredFacts;
+  /** What masters that come back need; absent when nobody asked, or none does. */
+  readonly forReturn?: ReturnFacts;
   /** Facts about the machine that runs pulumi. */
   readonly local: LocalFacts;
 }
@@ -54,7 +59,8 @@ export interface LocalFacts {
 }
 
 /** Facts that are only read for resources that ask for them. `nodes` are always there; asking renews them. */
-export type ExtraFacts = "leftovers" | "budgets" | "volumes" | "survey" | "nodes" | "ansible" | "git" | "undeclared";
+export type ExtraFacts =
+  "leftovers" | "budgets" | "volumes" | "survey" | "nodes" | "ansible" | "git" | "undeclared" | "forReturn";
 
 /** What is wanted: these hosts stay, those leave (or have left). */
 export interface Change extends KnownHosts {
@@ -62,6 +68,7 @@ export interface Change extends KnownHosts {
   readonly retired?: HostAddresses;
   /** Hosts of which the member alone leaves now or left earlier, and has not come back. For the record, too. */
   readonly membersOut?: ClusterHosts;
+  readonly returns?: ReturningMasters;
   readonly settings: Settings;
   /** The hosts' own SSH settings, those of retired hosts included. */
   readonly logIns?: LogIns;
@@ -106,5 +113,7 @@ export interface RememberedHost {
   readonly node?: string;
   /** When its retirement began, in seconds since the epoch; absent in states of earlier releases. */
   readonly left?: string;
+  /** Of its Node, when its retirement began; absent in states of earlier releases. */
+  readonly marks?: NodeMarks;
 }
 export type RememberedHosts = Readonly<Record<string, RememberedHost>>;

@@ -84,10 +84,10 @@ const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
       );
 };
 
-/** Etcd's certificates on a host, as far as they have expired or are about to. */
-export const refuseEndingCertificates = (name: string, facts: MasterFacts): Refusal[] =>
+/** Certificates on a host that have expired or are about to: etcd's, and those of its API and controllers. */
+export const refuseEndingCertificates = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
   endingCertificates(name, facts, true)
-    .filter(({ path, days = leastDays }) => days < leastDays && etcdCertificatePaths.includes(path))
+    .filter(({ path, days = leastDays }) => days < leastDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
     .map(certificateRefusal);
 
 /** A staying host's certificates that expire soon, or whose expiry is unknown. */

@@ -18,7 +18,7 @@ export function objectionsOfMembers(host: string, world: World, change: Change):
   const ill = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)
     .map(({ name, id }) => {
-      const text = `${host} joins etcd only while every member is healthy, and ${name} (${id}) is not: repair it first, or put \`etcd: false\` back into the line of ${host}`;
+      const text = `${host} joins etcd only while every member is healthy, and ${name} (${id}) is not: repair it first, or put \`etcd: false\` into the line of ${host}`;
       return new Refusal("join-unsafe", text, { about: name });
     });
   if (members.length > 1 || change.settings.acknowledge.includes(secondMember)) return ill;
@@ -33,7 +33,7 @@ export function* objectionsOfHost(host: string, world: World, change: Change): G
   const refusal = (code: RefusalCode, why: string): Refusal =>
     new Refusal(code, `${host} cannot join etcd: ${why}`, { about: host });
   const anew =
-    "put `etcd: false` back into its line, or let openshift-ansible add its member (playbooks/openshift-etcd/scaleup.yml)";
+    "put `etcd: false` into its line, or let openshift-ansible add its member (playbooks/openshift-etcd/scaleup.yml)";
   if (!hasEtcdManifest(facts))
     yield refusal("join-no-manifest", `etcd.yaml is not in ${masterPaths.disabled}; ${anew}`);
   if (facts.nodeService?.active === false)

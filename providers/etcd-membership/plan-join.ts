@@ -19,19 +19,27 @@ declare module "../change/step.ts" {
   }
 }
 
-export const planJoins: Planner = (world, change) => {
+export const planJoins: Planner = (world, change) =>
+  (change.joins ?? []).length === 0
+    ? []
+    : [
+        ...planJoiningHosts(world, change),
+        ...Object.keys(withRole(change.stays, "etcd")).flatMap((host) => confSteps(host, world, change)),
+      ];
+
+/** The steps on the joining hosts themselves. */
+export const planJoiningHosts: Planner = (world, change) => {
   const { joins = [] } = change;
   if (joins.length === 0) return [];
   const view = stayingEtcd(world, change);
   if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
-  const own = joins.flatMap((host): Step[] => {
+  return joins.flatMap((host): Step[] => {
     const facts = stayingMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes("etcd.yaml")) return [];
     const join = joinStep(host, joiningMember(host, world, change), view.host, member);
     return member === undefined ? [...preparingSteps(host, view.etcd.members, world), join] : [join];
   });
-  return [...own, ...Object.keys(withRole(change.stays, "etcd")).flatMap((host) => confSteps(host, world, change))];
 };
 
 /** etcd.conf comes before the data goes: started on an empty folder with the old file, etcd would found a cluster. */

@@ -192,7 +192,7 @@ const planConfEdits = (world: World, change: Change): Step[] =>
     return [fileEditStep(host, cleared.edit, title, cleared.names)];
   });
 
-function dropFromInitialCluster(
+export function dropFromInitialCluster(
   conf: string,
   identity: HostIdentity,
   reader: ConfReader,

@@ -39,6 +39,11 @@ export const addEndpoint = (conf: string, urlBeside: (urls: readonly string[]) =
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
   }, conf);
 
+/** The URLs of both keys. @throws Refusal as `dropEndpoint` does */
+export const endpointsIn = (conf: string): string[] => [
+  ...new Set(KEYS.flatMap((key) => itemsOf(effectiveAssignment(conf, key)?.value ?? ""))),
+];
+
 function dropFromKey(conf: string, key: string, host: HostIdentity): { text: string; dropped: readonly string[] } {
   const assignment = effectiveAssignment(conf, key);
   if (assignment === undefined) return { text: conf, dropped: [] };

@@ -39,7 +39,7 @@ export function flannelNotWell(step: Step<"restart-flannel">, world: World, { st
 
 /** The staying masters one after the other, then all reachable nodes side by side. */
 export const planFlannel: Planner = (world, change) => {
-  if (nobodyEverLeft(change)) return [];
+  if (nobodyEverLeft(change) || change.returns !== undefined) return [];
   const masters = stayingMasters(change).flatMap((host) => {
     const { files, flanneld } = stayingMasterFacts(world, host);
     return flannelSteps(host, files.flanneld && endpointsStep(host, files.flanneld, world, change), flanneld);
@@ -71,7 +71,8 @@ function endpointsStep(host: string, file: FileFacts, world: World, change: Chan
   return edit && fileEditStep(host, edit, `put ${(change.joins ?? []).join(", ")} into the etcd endpoints`, []);
 }
 
-function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
+/** The edit, if any, and the restart that it or an earlier one asks for. */
+export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
   const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
   const spares = service?.requiredBy ?? [];
   const edits = edit ? [edit] : [];

@@ -3,6 +3,7 @@ import { removalPlansFor } from "../chain.ts";
 import { rememberedHostNames } from "../change/host-names.ts";
 import { ownLogInOf, rememberedLogIns } from "../change/log-ins.ts";
 import { membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
+import { returnsInInputs } from "../change/returns.ts";
 import type { Change } from "../change/world.ts";
 import { filterKeys, mapValues } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
@@ -48,8 +49,13 @@ export function changeFromInputs(
     (_address, name) => ownLogInOf(settings, name) ?? (name in reached ? undefined : remembered[name]),
   );
   const retired = withoutHosts({ ...textMapIn(olds["retired"]), ...textMapIn(news["retired"]), ...leaving }, declared);
+  const { returning } = returnsInInputs(news);
   const hosts = {
-    stays: withoutEtcdRole(declaredHosts(settings, declared), members.joins),
+    stays: filterKeys(
+      withoutEtcdRole(declaredHosts(settings, declared), members.joins),
+      (name) => !(name in returning),
+    ),
+    ...(Object.keys(returning).length > 0 && { returns: returning }),
     leaves: { ...members.leaves, ...asMasters(leaving) },
     ...(members.joins.length > 0 && { joins: members.joins }),
     ...(Object.keys(members.out).length > 0 && { membersOut: members.out }),
@@ -57,7 +63,7 @@ export function changeFromInputs(
   // names of one that left may be another host's by now
   const called = onlyForHosts(
     { ...rememberedHostNames(olds["called"]), ...rememberedHostNames(news["called"]) },
-    allWithRole(hosts, "master", "etcd"),
+    { ...allWithRole(hosts, "master", "etcd"), ...returning },
   );
   return { ...hosts, retired, settings, removals: removalPlansFor(settings), called, logIns };
 }

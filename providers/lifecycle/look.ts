@@ -13,6 +13,7 @@ import { isLeftInCluster } from "../change/planner.ts";
 import { type Change, type ExtraFacts, type LocalFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
+import { lookForReturn } from "../master-return/look.ts";
 import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
 import { type ClusterFacts, clusterFacts } from "../openshift/cluster/facts.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
@@ -21,7 +22,7 @@ import { type BalancerFacts, balancerFacts } from "../openshift/haproxy/facts.ts
 import { balancerProbe, balancerProbeOptions } from "../openshift/haproxy/probe.ts";
 import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
-import { identityOf, nodeNameOf, nodeNames } from "../openshift/host/identity.ts";
+import { identityOf, nodeNameOf, nodeNames, returningMasters } from "../openshift/host/identity.ts";
 import { type ClusterHosts, addressesOf, allWithRole, undeclaredLeaving, withRole } from "../openshift/host/roles.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
@@ -48,6 +49,7 @@ const extras: Readonly<
   ansible: askAnsible,
   git: (_session, world, change) => askWorkTree(world, change),
   undeclared: lookAtUndeclared,
+  forReturn: lookForReturn,
   // they are part of every look; whoever asks for them wants to know how they are now
   nodes: () => Promise.resolve({}),
 };
@@ -111,7 +113,7 @@ export class CachedLooks {
     begun: ReadonlySet<string> = new Set(),
     asks: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
-    const key = JSON.stringify([change.stays, change.leaves, change.joins, [...begun]]);
+    const key = JSON.stringify([change.stays, change.leaves, change.joins, change.returns, [...begun]]);
     const [seenBefore, nodes] = await Promise.all([
       this.#fresh(key, () => this.#observe(change, begun)),
       this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness),
@@ -153,7 +155,7 @@ export class CachedLooks {
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
     const now = filterKeys(withRole(change.leaves, "master", "etcd"), (name) => !begun.has(name));
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
-      this.hosts({ ...withRole(change.stays, "master", "etcd"), ...now }),
+      this.hosts({ ...withRole(change.stays, "master", "etcd"), ...returningMasters(change), ...now }),
       this.#balancers(change),
       this.#inventory(change),
       this.#cluster(change),
@@ -251,7 +253,7 @@ export class CachedLooks {
     if ("unreachable" in location) return location;
     const there = host === undefined ? resolve(expandHome(location.path)) : location.path;
     const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
-    const words = undeclaredLeaving(change).map(
+    const words = [...undeclaredLeaving(change), ...Object.keys(returningMasters(change))].map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
     const facts = await askForInventory(machine, there, words.join("|"), this.#texts);
@@ -278,7 +280,8 @@ export class CachedLooks {
   }
 }
 
-const hostsAsKey = ({ stays, leaves, called, joins }: Change): string => JSON.stringify([stays, leaves, called, joins]);
+const hostsAsKey = ({ stays, leaves, called, joins, returns }: Change): string =>
+  JSON.stringify([stays, leaves, called, joins, returns]);
 
 function orUnreachable<T extends object>(ask: () => T): T | Unreachable {
   try {

@@ -1,5 +1,6 @@
 /** What the state keeps of a resource's update, whether it succeeded or failed. */
 import { memberKeys, membersInInputs, withMembers } from "../change/member-inputs.ts";
+import { returnKeys } from "../change/returns.ts";
 import { editsOfStep, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import { filterKeys, sumOf } from "../collections.ts";
@@ -22,6 +23,7 @@ export const leavingKeys = [
   "unfinished",
   "files",
   ...memberKeys,
+  ...returnKeys,
 ] as const;
 
 /** Outputs that every update writes anew. */

@@ -9,11 +9,13 @@ import { withoutSucceeded } from "../change/declared-hosts.ts";
 import type { Judgement } from "../change/judgement.ts";
 import { membersInInputs, withMembers } from "../change/member-inputs.ts";
 import { isAtRest } from "../change/planner.ts";
+import { withReturns } from "../change/returns.ts";
 import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
+import { returningMasters } from "../openshift/host/identity.ts";
 import { retiringHosts } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
@@ -36,6 +38,7 @@ import {
 import { requireWholeRun } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
+  type RetirementSteps,
   addToRetirements,
   commandsSent,
   failureForEngine,
@@ -200,14 +203,15 @@ export class Lifecycle {
   }
 
   #changed(olds: Inputs, news: Inputs): boolean {
-    return [this.#kind.list, "membersOut", ...(this.#kind.also ?? [])].some(
+    return [this.#kind.list, "membersOut", "lastReturn", ...(this.#kind.also ?? [])].some(
       (key) => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]),
     );
   }
 
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = textListIn(olds["pending"]);
-    if (pending.length > 0) this.#pages.isDue(this.#label(news), pending);
+    // what a retirement that turns round has left undone will never be done
+    if (pending.length > 0) this.#pages.isDue(this.#label(news), "returning" in news ? [] : pending);
     for (const note of textListIn(olds["notes"])) this.#pages.note(note);
     return this.#changed(olds, news) || pending.length > 0 || textListIn(news["due"]).length > 0;
   }
@@ -217,7 +221,8 @@ export class Lifecycle {
     const kind = this.#kind;
     const session = this.#session();
     const wanted = plannedChange(kind, session, news, olds);
-    const record = structuredClone((olds["record"] ?? {}) as Record<string, { at: string; steps: object[] }>);
+    const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
+    const record = filterKeys(earlier, (name) => !(name in returningMasters(wanted)));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
@@ -291,7 +296,7 @@ export class Lifecycle {
       return {
         ...keptOutputs(kind, news, olds),
         ...(await this.#facts(after.world, after.change, news, olds)),
-        ...kind.remember?.(progress.records, olds),
+        ...kind.remember?.(progress.records, olds, wanted),
         ...(kind.unanswered === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
         record,
@@ -334,7 +339,7 @@ export class Lifecycle {
       const wanted = changeFromInputs(
         kind,
         session.settings,
-        withMembers(props, { out: membersInInputs(props).out }),
+        withReturns(withMembers(props, { out: membersInInputs(props).out }), {}),
         {},
         {},
       );

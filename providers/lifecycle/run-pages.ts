@@ -1,6 +1,7 @@
 /** Collects what the resources of a run report, and shows it as pages: the plan, the drift, and the end. */
 import { writeFileSync } from "node:fs";
 import type { Judgement } from "../change/judgement.ts";
+import { afterReturn } from "../change/returns.ts";
 import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
@@ -163,10 +164,11 @@ export class RunPages {
       ),
       outOfEtcd: leavingMembers(change).filter((name) => hasRole(change.stays, name, "master")),
       joined: change.joins ?? [],
+      returned: Object.keys(change.returns ?? {}),
       adopted: before === undefined ? stayingMasters(change) : [],
       steps: this.#done.length,
       seconds: (Date.now() - this.#since) / 1000,
-      standing: standingNow(world, change),
+      standing: standingNow(world, afterReturn(change)),
       backups: this.#done.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
       troubles: this.#troubles,
       reports: this.#reports,

@@ -105,7 +105,7 @@ export class Session {
   }
 
   /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
-  async permit({ stays, leaves }: Pick<Change, "stays" | "leaves">): Promise<void> {
+  async permit({ stays, leaves, returns }: Pick<Change, "stays" | "leaves" | "returns">): Promise<void> {
     await requireEngine();
     const masters = withRole(stays, "master");
     if (this.#lock === undefined) this.record.prepare();
@@ -128,6 +128,7 @@ export class Session {
       leaves: leavingMasters({ leaves }),
       stays: Object.keys(masters),
       ...(members.length > 0 && { members }),
+      ...(returns && { returns: Object.keys(returns) }),
     });
   }
 

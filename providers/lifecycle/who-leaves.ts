@@ -8,11 +8,13 @@ import {
   withMembers,
   withMissedMembers,
 } from "../change/member-inputs.ts";
+import { withReturns } from "../change/returns.ts";
 import type { Change } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { type Departures, noDepartures } from "../preflight/list-of-masters/departures.ts";
+import { returnCandidates } from "../preflight/list-of-masters/who-returns.ts";
 import type { Settings } from "../settings.ts";
 import {
   addressesOfInput,
@@ -39,17 +41,20 @@ export async function changeToCheck(
   if (kind.departures === undefined) {
     const leaving = leavingForKind(kind, departures, settings, missing);
     const members = membersForKind(kind, departures?.members, settings, olds);
-    return { asked: changeFromInputs(kind, settings, withMembers(news, members), olds, leaving), departures };
+    const inputs = withReturns(withMembers(news, members), { returning: departures?.returns?.returning ?? {} });
+    return { asked: changeFromInputs(kind, settings, inputs, olds, leaving), departures };
   }
   const { out, begun: begunMembers } = membersInInputs(olds);
   const joins = joinCandidates({ masters: addressesOfInput(olds[kind.list]), out, begun: begunMembers }, settings);
   const begun = withoutHosts(begunRetirements(olds), { ...declared, ...missing });
-  const all = changeFromInputs(kind, settings, withMembers(news, { out, joins }), olds, { ...begun, ...missing });
-  const asks = kind.list in olds ? [] : (["undeclared"] as const);
+  const candidates = withReturns(withMembers(news, { out, joins }), { returning: returnCandidates(olds, settings) });
+  const all = changeFromInputs(kind, settings, candidates, olds, { ...begun, ...missing });
+  const asks = kind.list in olds ? (all.returns ? (["forReturn"] as const) : []) : (["undeclared"] as const);
   const { world, change } = await session.look(all, new Set(Object.keys(begun)), asks);
   const judged = kind.departures(world, change, olds);
+  const inputs = withReturns(withMembers(news, judged.members ?? {}), { returning: judged.returns?.returning ?? {} });
   return {
-    asked: changeFromInputs(kind, settings, withMembers(news, judged.members ?? {}), olds, judged.leaves),
+    asked: changeFromInputs(kind, settings, inputs, olds, judged.leaves),
     departures: { ...judged, open: judged.isOpen ? withoutHosts(begun, judged.over) : {} },
   };
 }
@@ -126,5 +131,6 @@ export function rememberedLeaving(
     begun: (isJudge ? departures?.members?.begun : undefined) ?? [],
   };
   const begun = { ...departures?.open, ...leaving };
-  return withMembers(Object.keys(retired).length === 0 ? {} : { retired, leaving, ...(isJudge && { begun }) }, members);
+  const inputs = Object.keys(retired).length === 0 ? {} : { retired, leaving, ...(isJudge && { begun }) };
+  return withReturns(withMembers(inputs, members), { ...departures?.returns, ...(!isJudge && { begunReturns: {} }) });
 }

@@ -19,7 +19,7 @@ import { isNews, lastWordsIn, lastWordsScript } from "./last-words.ts";
  * The longest wait for a restarted API, in seconds. The kubelet restarts at once the first time, then after 10 s,
  * doubling to 5 min until ten quiet minutes have passed; the start itself takes up to a minute.
  */
-const restartSeconds = 390;
+export const restartSeconds = 390;
 
 /** `api` stands for the port in that master's master-config.yaml. */
 type ApiPort = number | "api";
@@ -52,7 +52,7 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
   });
 }
 
-async function askReadiness(
+export async function askReadiness(
   context: StepContext,
   host: string,
   port: ApiPort,
@@ -95,7 +95,7 @@ async function restartApi(context: StepContext, name: string, port: number): Pro
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
 
-async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
+export async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
   const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
   return (await askForOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
 }

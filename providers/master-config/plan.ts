@@ -75,6 +75,7 @@ export const planMasterConfig: Planner = (world, change) => {
     // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
     const isOld =
       change.settings.restart === "now" &&
+      change.returns === undefined &&
       (changed ||
         facts.listeners.some(({ port, since }) => port === facts.apiPort && since > 0 && since <= facts.configChanged));
     const node = identityOf(host, change);

@@ -3,18 +3,20 @@ import { observedMembers, stayingEtcd } from "../change/members.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { hasRole, stayingMasters } from "../openshift/host/roles.ts";
+import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
-  const { joins = [] } = change;
-  if (leaving.length + joins.length === 0) return standingNow(world, change);
+  const { returns = {} } = change;
+  const joins = [...(change.joins ?? []), ...Object.keys(withRole(returns, "etcd"))];
+  const back = Object.keys(returns).length;
+  if (leaving.length + joins.length + back === 0) return standingNow(world, change);
   const stay = stayingMasters(change).length;
   const etcd = etcdNow(world, change);
   const go = leaving.filter((name) => hasRole(change.leaves, name, "master")).length;
-  const masters = go === 0 ? `masters ${stay}, as before` : `masters ${stay + go} → ${stay}`;
+  const masters = go + back === 0 ? `masters ${stay}, as before` : `masters ${stay + go} → ${stay + back}`;
   if (etcd === undefined) return masters;
   const after = [
     ...etcd.filter(({ name }) => !(name in change.leaves) && !joins.includes(name)),

@@ -1,11 +1,12 @@
 /** A plan as a document with every detail, for programs and for whoever approves it. */
 import { z } from "zod";
 import { diffInStep, editsOfStep } from "../change/show.ts";
+import { returningMasters } from "../openshift/host/identity.ts";
 import { leavingAs, leavingMembers, withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { etcdNow } from "./cluster-standing.ts";
-import { type Plan, goingBackTakes, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 
 const anyText = z.string();
@@ -50,13 +51,15 @@ export const planSchema = z
       .number()
       .int()
       .optional()
-      .describe("From this part on, counted from 1, going back takes a restore; a new member, where no master leaves"),
+      .describe("The part that removes a member of etcd, counted from 1: from there on its data never comes back"),
+    goingBack: anyText.optional().describe("How the change is undone"),
     cluster: z.object({
       balancers: anyTexts,
       masters: z.array(masterSchema),
       etcd: anyTexts.describe("Its other hosts"),
       membersLeave: anyTexts.optional().describe("Hosts of which only the member of etcd leaves"),
       membersJoin: anyTexts.optional().describe("Masters whose members are joined again"),
+      mastersReturn: anyTexts.optional().describe("Retired masters that come back"),
     }),
     parts: z.array(partSchema),
     accepted: anyTexts.describe("Names of the risks that were acknowledged"),
@@ -68,15 +71,12 @@ export const planSchema = z
 export type PlanDocument = z.infer<typeof planSchema>;
 export type StepDocument = z.infer<typeof stepSchema>;
 
-/** `; from step 6 on, going back takes a restore`; empty where no member is removed. */
-export const pointOfNoReturn = ({ restoreFrom, cluster }: PlanDocument): string =>
-  restoreFrom === undefined
-    ? ""
-    : `; from step ${restoreFrom} on, ${goingBackTakes(cluster.masters.some(({ leaves }) => leaves))}`;
+/** `; undone by putting the line back`, or nothing. */
+export const wayBackIn = ({ goingBack }: PlanDocument): string => (goingBack === undefined ? "" : `; ${goingBack}`);
 
 export function planDocument(plan: Plan, made: Date): PlanDocument {
   const outline = outlineOf(plan);
-  const { title, standing, parts, seconds, restoreFrom, accepted } = outline;
+  const { title, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
   const safe = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
   return {
     format: 1,
@@ -86,6 +86,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
     standing,
     seconds: Math.round(seconds),
     ...(restoreFrom === undefined ? {} : { restoreFrom }),
+    ...(goingBack !== "" && { goingBack }),
     cluster: clusterInPlan(plan),
     parts: parts.map(({ brief, steps, open, seconds }) => ({
       what: escapeControls(brief.what),
@@ -114,9 +115,13 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
   const members = etcdNow(world, change) ?? [];
   const leaving = leavingNow(leavingAs(change, "master"), before);
-  const [membersLeave, membersJoin] = [leavingMembers(change), [...(change.joins ?? [])]];
+  const [membersLeave, membersJoin] = [
+    leavingMembers(change),
+    [...(change.joins ?? []), ...Object.keys(withRole(change.returns ?? {}, "etcd"))],
+  ];
   const masters = {
     ...withRole(change.stays, "master"),
+    ...returningMasters(change),
     ...Object.fromEntries(leaving.map((name) => [name, change.leaves[name]?.address ?? ""])),
   };
   return {
@@ -129,5 +134,6 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
     ...(membersLeave.length > 0 && { membersLeave }),
     ...(membersJoin.length > 0 && { membersJoin }),
+    ...(change.returns && { mastersReturn: Object.keys(change.returns) }),
   };
 }

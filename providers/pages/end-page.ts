@@ -10,6 +10,8 @@ export interface RunEnd {
   /** Masters whose members left etcd, and those whose members joined it again. */
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
+  /** Retired masters that came back. */
+  readonly returned?: readonly string[];
   readonly steps: number;
   readonly seconds: number;
   /** How masters, etcd and load balancers stand now. */
@@ -34,6 +36,7 @@ export function endPage(end: RunEnd): string {
     ...inState(retired, "retired"),
     ...inState(end.outOfEtcd ?? [], "out of etcd"),
     ...inState(end.joined ?? [], "in etcd again"),
+    ...inState(end.returned ?? [], "back"),
   ];
   const otherwise = adopted.length > 0 ? `${countedNoun(adopted.length, "master")} adopted` : "mended what had changed";
   const who = done.join("; ") || otherwise;

@@ -1,10 +1,11 @@
 /** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
+import { retiredWhen } from "../change/returns.ts";
 import { scheduleOf } from "../change/schedule.ts";
 import type { Step } from "../change/step.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
-import { sumOf } from "../collections.ts";
+import { groupBy, sumOf } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { leavingMasters, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
+import { hasRole, leavingMasters, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
 import { standingAfter } from "./cluster-standing.ts";
 import { countedNoun, shortNames } from "./layout.ts";
 
@@ -52,8 +53,10 @@ export interface Outline {
   readonly standing: string;
   readonly parts: readonly OutlinePart[];
   readonly seconds: number;
-  /** Number of the part from which on going back takes a restore or a new member, from 1. */
+  /** Number of the part that removes a member of etcd, from 1. */
   readonly restoreFrom: number | undefined;
+  /** How it is undone; empty where nobody leaves or comes back. */
+  readonly goingBack: string;
   /** Names of the risks that are acknowledged, where they may matter. */
   readonly accepted: readonly string[];
 }
@@ -69,12 +72,22 @@ export function outlineOf(plan: Plan): Outline {
     parts,
     seconds: sumOf(parts, ({ seconds }) => seconds),
     restoreFrom: last < 0 ? undefined : last + 1,
-    accepted: leaving.length === 0 && change.joins === undefined ? [] : change.settings.acknowledge,
+    goingBack: howToGoBack(plan, leaving),
+    accepted: leaving.length === 0 && (change.joins ?? change.returns) === undefined ? [] : change.settings.acknowledge,
   };
 }
 
-export const goingBackTakes = (mastersLeave: boolean): string =>
-  `going back takes ${mastersLeave ? "a restore" : "a new member"}`;
+function howToGoBack({ world, change }: Plan, leaving: readonly string[]): string {
+  const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
+  if (change.returns !== undefined) return `undone by deleting ${lines(Object.keys(change.returns).length)} again`;
+  if (leaving.length === 0) return "";
+  const masters = leaving.filter((name) => hasRole(change.leaves, name, "master"));
+  if (masters.some((name) => isAcceptedGone(name, world, change)))
+    return "going back takes that machine, or a scale-up";
+  if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
+  const isByKey = leaving.every((name) => hasRole(change.stays, name, "master"));
+  return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
+}
 
 /** The hosts that leave by this change, without those that left earlier. */
 export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] => [
@@ -111,6 +124,10 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
     ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
     ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
     ...(change.joins ?? []).map((name) => `Join ${named(name)} to etcd again`),
+    ...Object.entries(change.returns ?? {}).map(
+      ([name, { address, left, wasOut }]) =>
+        `Bring back ${name} (${address}), ${wasOut ? "" : "half "}retired ${retiredWhen(left)}`,
+    ),
   ];
   if (all.length > 0) return all.join(". ");
   const stays = stayingMasters(change);
@@ -122,8 +139,8 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
 function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {
   const isDue = ({ steps, open = [] }: PlannedPart): boolean => steps.length + open.length > 0;
   const types = [...new Set(parts.filter(isDue).map(({ type }) => type))];
-  return types.map((type): OutlinePart => {
-    const some = parts.filter((part) => part.type === type);
+  const lines = types.flatMap((type) => linesOfParts(parts.filter((part) => part.type === type)));
+  return lines.map((some): OutlinePart => {
     const [steps, open] = [some.flatMap((part) => part.steps), some.flatMap((part) => part.open ?? [])];
     const [first = ""] = [...steps.map(({ title }) => title), ...open];
     const brief = (steps.length > 0 ? some[0]?.brief?.(steps, world, change) : undefined) ?? {
@@ -135,6 +152,13 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
   });
 }
 
+/** The parts of one type share a line, unless their steps name several. */
+function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[] {
+  const [part] = parts;
+  if (part?.steps[0]?.line === undefined) return [parts];
+  return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
+}
+
 /** What runs beside each other takes as long as the longest. */
 const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (step: Step) => number): number =>
   sumOf(scheduleOf(steps, change.settings.flannel.atOnce), ({ chains, atOnce }) => {
@@ -143,8 +167,10 @@ const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (ste
   });
 
 /** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
-export const hostsInBrief = (names: readonly string[], { stays, leaves, settings }: Change): string =>
-  shortNames([...new Set(names)], Object.keys({ ...stays, ...leaves, ...settings.loadBalancers })).join(", ");
+export const hostsInBrief = (names: readonly string[], { stays, leaves, returns, settings }: Change): string =>
+  shortNames([...new Set(names)], Object.keys({ ...stays, ...leaves, ...returns, ...settings.loadBalancers })).join(
+    ", ",
+  );
 
 export function stepHostsInBrief(steps: readonly Step[], change: Change): string {
   const hosts = steps.map(({ host }) => host);

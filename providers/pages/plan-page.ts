@@ -1,7 +1,6 @@
 /** The whole change on one screen: what a preview shows last, right above the engine's question. */
-import { leavingMasters } from "../openshift/host/roles.ts";
 import { pageColumns, roundDuration, firstLines, labelledItems, wrapText } from "./layout.ts";
-import { type Plan, goingBackTakes, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, neverAgain, outlineOf } from "./outline.ts";
 
 const numberWidth = 4;
 const whatWidth = 14;
@@ -9,7 +8,7 @@ const timeWidth = 8;
 
 /** At most 40 lines of 80 columns. @param footer the page's last line */
 export function planPage(plan: Plan, footer?: string): string {
-  const { title, standing, parts, seconds, restoreFrom, accepted } = outlineOf(plan);
+  const { title, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left } = plan;
   if (parts.length === 0)
     return [
@@ -36,7 +35,7 @@ export function planPage(plan: Plan, footer?: string): string {
     ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
     "",
     `    ${standing}`,
-    `    about ${roundDuration(seconds)}${restoreFrom === undefined ? "" : ` · from ${restoreFrom} on, ${goingBackTakes(leavingMasters(plan.change).length > 0)}`}`,
+    `    about ${roundDuration(seconds)}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];
   const room = 35 - head.length - table.length - vital.length;

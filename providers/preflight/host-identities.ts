@@ -1,11 +1,13 @@
 /** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
 import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
+import type { ReturningMaster, ReturningMasters } from "../change/returns.ts";
 import type { Change, RememberedHost, RememberedHosts, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
+import { type NodeMarks, nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { hostsOfMembers } from "../openshift/host/identity.ts";
+import { hostsOfMembers, returningMasters } from "../openshift/host/identity.ts";
 import { type ClusterHosts, allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
@@ -38,11 +40,11 @@ export const forgottenBalancerRisk = (name: string): string => `balancer-forgott
 
 /** Load balancers of earlier runs that are no longer declared; a renamed one is known by its machine id. */
 export function undeclaredBalancers(world: World, change: Change, known: RememberedHosts): string[] {
-  const { stays, leaves, retired = {}, membersOut = {}, settings } = change;
+  const { stays, leaves, retired = {}, membersOut = {}, returns = {}, settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
   return Object.keys(known).filter(
     (name) =>
-      ![withRole(stays, "master"), leaves, retired, membersOut, settings.loadBalancers].some(
+      ![withRole(stays, "master"), leaves, retired, membersOut, returns, settings.loadBalancers].some(
         (hosts) => name in hosts,
       ) &&
       // a master had a member
@@ -59,17 +61,19 @@ export function identitiesInState(value: unknown): RememberedHosts {
   );
 }
 /** Keeps the fields that are well-formed. */
-const validIdentity = ({ machine, member, node, left }: Readonly<Record<string, unknown>>): RememberedHost => ({
+const validIdentity = ({ machine, member, node, left, marks }: Readonly<Record<string, unknown>>): RememberedHost => ({
   ...(isIdText(machine) && { machine }),
   ...(isIdText(member) && { member }),
   ...(isTimeText(node) && { node }),
   ...(isTimeText(left) && { left }),
+  ...(isNodeMarks(marks) && { marks }),
 });
+const isNodeMarks = (value: unknown): value is NodeMarks => nodeMarksSchema.safeParse(value).success;
 const isTimeText = (value: unknown): value is string => typeof value === "string" && /^\d{1,12}$/.test(value);
 const isIdText = (value: unknown): value is string => typeof value === "string" && /^[0-9a-f]{1,64}$/.test(value);
 
 export function currentIdentities(world: World, change: Change): RememberedHosts {
-  const hosts = { ...allWithRole(change, "master"), ...hostsOfMembers(change) };
+  const hosts = { ...allWithRole(change, "master"), ...hostsOfMembers(change), ...returningMasters(change) };
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const nodes = new Map(
     (isReachable(world.cluster) ? world.cluster.nodes : []).map(({ name, created = 0 }) => [name, created]),
@@ -100,6 +104,7 @@ export interface LastUp {
   readonly known: RememberedHosts;
   /** Its masters; undefined when the cluster is adopted. */
   readonly before?: HostAddresses | undefined;
+  readonly begunReturns?: ReturningMasters;
   /** What was acknowledged then. */
   readonly acknowledged: readonly string[];
 }
@@ -111,7 +116,7 @@ export interface LastUp {
 export function identitiesToKeep(
   world: World,
   change: Change,
-  { known, before, acknowledged }: LastUp,
+  { known, before, begunReturns = {}, acknowledged }: LastUp,
 ): RememberedHosts {
   const current = currentIdentities(world, change);
   const { acknowledge } = change.settings;
@@ -130,18 +135,29 @@ export function identitiesToKeep(
     const isRetired = hasRole(change.leaves, name, "master");
     const node = isRetired ? (was.node ?? is.node) : (is.node ?? was.node);
     const left = isRetired ? (was.left ?? now) : was.left;
-    return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node, left })];
+    const marks = isRetired && was.left === undefined ? marksToKeep(name, world, begunReturns[name]) : was.marks;
+    return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node, left, marks })];
   });
   return Object.fromEntries(kept);
 }
 
-/** A member that joins again has a new id, and a host of etcd that is declared again may be another machine too. */
+/** The marks of a leaving master's Node; those of before, if a return that was given up never put them back. */
+function marksToKeep(name: string, { cluster }: World, begun: ReturningMaster | undefined): NodeMarks | undefined {
+  const node = isReachable(cluster) ? cluster.nodes.find((candidate) => candidate.name === name) : undefined;
+  return begun !== undefined && node?.returned !== begun.left ? begun.marks : node?.marks;
+}
+
+/**
+ * A member that joins again has a new id, a master that comes back a new Node too, and a host of etcd that is declared
+ * again may be another machine.
+ */
 export const withoutReturningMembers = (
   known: RememberedHosts,
   out: ClusterHosts,
-  { joins = [], settings }: Change,
+  { joins = [], returns = {}, settings }: Change,
 ): RememberedHosts =>
   mapValues(known, (identity, name) => {
+    if (name in returns) return validIdentity({ machine: identity.machine });
     if (joins.includes(name)) return validIdentity({ ...identity, member: undefined });
     return name in out && name in settings.etcd.hosts ? undefined : identity;
   });

@@ -57,7 +57,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unread,
       ...hidden,
-      ...(change.joins === undefined ? [] : notesOnReturn(world, change)),
+      ...((change.joins ?? change.returns) === undefined ? [] : notesOnReturn(world, change)),
     ].map(there),
     ...ofAnsible,
   ];

@@ -19,6 +19,7 @@ import { checkInventory } from "./inventory.ts";
 import { checkListChange } from "./list-of-masters/changed-list.ts";
 import { refuseTakenFromDeclared } from "./list-of-masters/departures.ts";
 import { checkAdoption, checkNodeNames } from "./list-of-masters/adopt-declared-masters.ts";
+import { checkReturns } from "./list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
@@ -70,6 +71,7 @@ export function judgeChange(
     checkQuorum,
     etcdHealth,
     checkJoins,
+    checkReturns,
     checkMembersDown,
     checkAdoption,
     checkNodeNames,

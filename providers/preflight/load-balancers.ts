@@ -50,7 +50,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }
 
 /** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
-  isAtRest(change)
+  isAtRest(change) || change.returns !== undefined
     ? []
     : Object.entries(change.settings.loadBalancers)
         .filter(([, entry]) => entry.kind === "command")
@@ -177,7 +177,13 @@ interface LoneServer {
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
   // the only master cannot leave its pools at all; the check of the quorum notes that
-  if (isAtRest(change) || stayingMasters(change).length === 1 || change.settings.restart === "later") return [];
+  if (
+    isAtRest(change) ||
+    change.returns !== undefined ||
+    stayingMasters(change).length === 1 ||
+    change.settings.restart === "later"
+  )
+    return [];
   return Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     if (!isReachable(facts)) return [];
     const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));

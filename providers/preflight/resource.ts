@@ -4,6 +4,7 @@
  */
 import { rememberedHostNames } from "../change/host-names.ts";
 import { membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
+import { returnsInInputs } from "../change/returns.ts";
 import type { Change } from "../change/world.ts";
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
@@ -15,12 +16,15 @@ import { type LastUp, identitiesInState, identitiesToKeep, withoutReturningMembe
 import { judgeChange } from "./judge.ts";
 import { refuseDeclaredAgain } from "./list-of-masters/changed-list.ts";
 import { judgeDepartures, noDepartures } from "./list-of-masters/departures.ts";
+import { refuseOtherReturn } from "./list-of-masters/returning-masters.ts";
 import { halfRetiredHosts } from "./list-of-masters/undeclared/verdicts.ts";
+import { judgeReturns } from "./list-of-masters/who-returns.ts";
 
 /** @param before its masters, without those who have left for good */
 const lastUpIn = (olds: Inputs, before: HostAddresses | undefined, change: Change): LastUp => ({
   known: withoutReturningMembers(identitiesInState(olds["known"]), membersInInputs(olds).out, change),
   before,
+  begunReturns: returnsInInputs(olds).begunReturns,
   acknowledged: Array.isArray(olds["acknowledge"]) ? olds["acknowledge"].map(String) : [],
 });
 const mastersInState = ({ masters }: Inputs): HostAddresses | undefined => masters as HostAddresses | undefined;
@@ -42,7 +46,7 @@ export const preflight = {
   }),
   list: "masters",
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
-  asks: ["budgets", "volumes", "leftovers", "survey", "ansible", "git"],
+  asks: ["budgets", "volumes", "leftovers", "survey", "ansible", "git", "forReturn"],
   plan: () => [],
   departures: (world, change, olds) => {
     const before = mastersInState(olds);
@@ -50,7 +54,9 @@ export const preflight = {
       before === undefined
         ? { ...noDepartures, leaves: halfRetiredHosts(world, change) }
         : judgeDepartures(world, change, lastUpIn(olds, before, change));
-    return { ...masters, members: judgeMemberChanges(world, change, membersBefore(olds), masters.isOpen) };
+    const members = judgeMemberChanges(world, change, membersBefore(olds), masters.isOpen);
+    const isAlone = Object.keys({ ...masters.leaves, ...members.leaves }).length + members.joins.length === 0;
+    return { ...masters, members, returns: judgeReturns(world, change, olds, { isAlone, isOpen: masters.isOpen }) };
   },
   judge: (world, change, before, olds) => {
     const { known, acknowledged } = lastUpIn(olds, before, change);
@@ -58,7 +64,8 @@ export const preflight = {
       retired: (olds["retired"] ?? {}) as HostAddresses,
       known,
     });
-    if (again.length > 0) return { refusals: again, passing: [], notes: [] };
+    const first = again.length > 0 ? again : refuseOtherReturn(world, change);
+    if (first.length > 0) return { refusals: first, passing: [], notes: [] };
     return judgeChange(world, change, before, known, acknowledged);
   },
   notes: formerMemberNotes,

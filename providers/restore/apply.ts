@@ -116,6 +116,8 @@ export async function lookAtFiles(
 export interface Restoration {
   readonly backup: VerifiedBackup;
   readonly opening: DecryptionOptions;
+  /** A tar in memory that is sent in place of the backup's archive. */
+  readonly packed?: Buffer;
   /** As `compareFiles` gave them; what is the same is not touched. */
   readonly differences: readonly FileDifference[];
   /** The host's backup folder, absolute. */
@@ -144,7 +146,7 @@ export async function putBackFiles(host: RemoteHost, options: Restoration): Prom
     await host.run(clearUpScript(place), { what: `clearing up ${options.folder}`, deadline: putBackSeconds });
     return;
   }
-  const order = { ...place, changes, compressed: backup.compressed };
+  const order = { ...place, changes, compressed: backup.compressed && options.packed === undefined };
   const list = putBackList(order);
   const kib = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
   const about = { bytes: list.length, sha256: sha256Hex(list), kib };
@@ -152,7 +154,7 @@ export async function putBackFiles(host: RemoteHost, options: Restoration): Prom
   const { stdout } = await host.run(putBackScript(order, about), {
     what,
     deadline: putBackSeconds + Math.ceil(backup.bytes / slowestBytes),
-    stdin: () => Readable.from(listThenArchive(list, backup.archive, options.opening), { objectMode: false }),
+    stdin: () => Readable.from(listThenArchive(list, options), { objectMode: false }),
   });
   const failed = (seen: string) =>
     new RemoteError({ host: host.name, what, outcome: "unknown", seen, remedy: "list it again" });
@@ -165,7 +167,7 @@ export async function putBackFiles(host: RemoteHost, options: Restoration): Prom
     throw failed(`read back, ${wrong.length} are not as in the archive, first ${differenceLine(first)}`);
 }
 
-async function* listThenArchive(list: Buffer, archive: string, opening: DecryptionOptions): AsyncGenerator<Buffer> {
+async function* listThenArchive(list: Buffer, { backup, opening, packed }: Restoration): AsyncGenerator<Buffer> {
   yield list;
-  yield* (await openArchive(archive, opening)) as AsyncIterable<Buffer>;
+  yield* packed ? [packed] : ((await openArchive(backup.archive, opening)) as AsyncIterable<Buffer>);
 }

@@ -33,6 +33,13 @@ part files list`,
   );
 }
 
+/** Whether the table has a path. */
+export function credentialMatcher(table: readonly Credential[]): (path: string) => boolean {
+  const globs = table.flatMap((credential) => credential.files ?? []).map(globExpression);
+  const folders = table.flatMap((credential) => credential.folders ?? []);
+  return (path) => globs.some((glob) => glob.test(path)) || folders.some((folder) => path.startsWith(`${folder}/`));
+}
+
 /** Reads the output of `hashedFilesScript`, taking only files of the table; undefined if it was cut off. */
 export function hashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
   const lines = Buffer.from(answerParts(stdout).get("files")?.bytes ?? [])
@@ -40,10 +47,7 @@ export function hashedFiles(stdout: string, table: readonly Credential[]): Hashe
     .split("\n")
     .slice(0, most + 1);
   if (!lines.includes("end")) return undefined;
-  const globs = table.flatMap((credential) => credential.files ?? []).map(globExpression);
-  const folders = table.flatMap((credential) => credential.folders ?? []);
-  const isMeant = (path: string): boolean =>
-    globs.some((glob) => glob.test(path)) || folders.some((folder) => path.startsWith(`${folder}/`));
+  const isMeant = credentialMatcher(table);
   const files = lines.flatMap((line) => {
     // sha256sum escapes names with a newline or backslash: such files are left to the administrator
     const [, sha256 = "", path = ""] = /^([0-9a-f]{64}) {2}([ -~]{1,400})$/.exec(line) ?? [];

@@ -5,6 +5,7 @@
  */
 import { proveCluster } from "../cluster-proof/apply.ts";
 import { planProof } from "../cluster-proof/plan.ts";
+import { filterKeys } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { retiringHosts } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
@@ -40,9 +41,9 @@ export const retirementReport = {
     "destroy-credentials": { apply: destroyCredentials, changes: "host" },
     report: { apply: reportRetirement, changes: "nothing" },
   },
-  remember: (records, before) => ({
+  remember: (records, before, done) => ({
     report: {
-      ...(before["report"] as object | undefined),
+      ...filterKeys({ ...(before["report"] as object | undefined) }, (name) => done?.returns?.[name] === undefined),
       ...Object.fromEntries(
         records.flatMap(({ step, record }) => (step.do === "report" ? [[step.host, record] as const] : [])),
       ),

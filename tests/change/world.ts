@@ -741,6 +741,14 @@ export function worldAfter(world: World, step: Step): World {
       }));
     case "delete-node":
       return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((node) => node.name !== step.node) }));
+    case "start-node-service":
+      return withMaster(world, step.host, ({ nodeService }) => ({
+        nodeService: nodeService && { ...nodeService, active: true, enabled: true },
+      }));
+    case "enable-manifest":
+    case "restore-node":
+    case "restore-credentials":
+    case "restore-host-vars":
     case "commit-inventory":
       return world;
     case "move-host-vars": {

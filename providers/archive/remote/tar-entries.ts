@@ -20,6 +20,8 @@ export interface EntryListener {
   readonly each: (entry: ArchiveEntry) => void;
   /** Chooses the files whose first 4 KiB are passed to `captured`. */
   readonly capture?: (path: string) => boolean;
+  /** Bytes in place of those 4 KiB. */
+  readonly most?: number;
   readonly captured?: (path: string, text: string) => void;
 }
 
@@ -61,10 +63,11 @@ async function archiveEntry(
   const hash = createHash("sha256");
   const text: Buffer[] = [];
   const wanted = type === "file" && reading.capture?.(path) === true;
+  const { most = mostCaptured } = reading;
   let kept = 0;
   const take = (chunk: Buffer) => {
     hash.update(chunk);
-    if (wanted && kept < mostCaptured) text.push(chunk.subarray(0, mostCaptured - kept));
+    if (wanted && kept < most) text.push(chunk.subarray(0, most - kept));
     kept += chunk.length;
   };
   const whole = sparse === undefined ? await plainBody(body, take) : await sparseBody(body, sparse, take);

@@ -2,6 +2,7 @@
 import { partInBrief, partLines } from "../host/facts.ts";
 import { type AnswerPart, answerParts } from "../host/framed-answers.ts";
 import { type Leases, type Renewals, leasesFrom, renewalsFrom } from "./leases.ts";
+import { type NodeMarks, readNodeMarks } from "./node-marks.ts";
 
 export interface PodFacts {
   readonly namespace: string;
@@ -34,6 +35,9 @@ export interface ClusterNode {
   readonly created?: number;
   /** The machine id that its kubelet tells. */
   readonly machine?: string;
+  readonly marks?: NodeMarks;
+  /** @see returnedAnnotation */
+  readonly returned?: string;
 }
 
 /** The cluster's own view; each part undefined when it could not be asked. */
@@ -86,7 +90,18 @@ export function clusterFacts(stdout: string): ClusterFacts {
 }
 
 function nodeOfRow(row: readonly string[]): ClusterNode {
-  const [name = "", unschedulable, ready, addresses, created = "", labels = "", all, machine = ""] = row;
+  const [
+    name = "",
+    unschedulable,
+    ready,
+    addresses,
+    created = "",
+    labels = "",
+    all,
+    machine = "",
+    taints,
+    returned = "",
+  ] = row;
   return {
     name,
     unschedulable: unschedulable === "true",
@@ -98,6 +113,8 @@ function nodeOfRow(row: readonly string[]): ClusterNode {
     }),
     ...(all === undefined ? {} : { addresses: all.split(" ").filter(Boolean) }),
     ...(machine === "" ? {} : { machine }),
+    ...(taints !== undefined && { marks: readNodeMarks(labels, taints) }),
+    ...(returned !== "" && { returned }),
   };
 }
 

@@ -3,6 +3,7 @@ import { quote } from "../../text/quote.ts";
 import { atScriptEnd } from "../../text/signals.ts";
 import { scriptInParts } from "../host/framed-answers.ts";
 import { masterPaths } from "../host/paths.ts";
+import { returnedAnnotation } from "./node-marks.ts";
 
 /**
  * `o …` is `oc …` with a time-out. The calls of a script share a cache in memory, since discovering the API's groups
@@ -28,7 +29,7 @@ export const leasesProbe = (): string => scriptInParts(`${clusterShell}\n${askLe
  */
 export function clusterProbe(leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string {
   const pods = `{range .items[*]}{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
-  const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"\\n"}{end}`;
+  const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"|"}{.spec.taints}{"|"}{.metadata.annotations.${returnedAnnotation}}{"\\n"}{end}`;
   return scriptInParts(`${clusterShell}
 checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
 checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}

@@ -57,6 +57,8 @@ export interface Unreachable {
 export interface FileReplacement {
   readonly before: FileFacts;
   readonly after: string;
+  /** The file keeps its time, by which later runs tell whether its service has to be restarted. */
+  readonly keepsTime?: true;
 }
 
 export const isReachable = <T extends object>(facts: T | Unreachable | undefined): facts is T =>

@@ -1,6 +1,6 @@
 import { filterKeys } from "../../collections.ts";
 import type { HostAddresses } from "./facts.ts";
-import { type ClusterHosts, addressesOf, allWithRole } from "./roles.ts";
+import { type ClusterHosts, addressesOf, allWithRole, withRole } from "./roles.ts";
 
 /** A host as the pure editors see it: its exact names and every address it is known by. */
 export interface HostIdentity {
@@ -39,14 +39,16 @@ export interface KnownHosts {
   readonly joins?: readonly string[];
   /** Hosts whose members are down, as acknowledged. They stay without the role `etcd`, so nothing is done there. */
   readonly down?: readonly string[];
+  /** Retired masters that come back. Until that is done they neither stay nor leave. */
+  readonly returns?: ClusterHosts;
   /** Absent: none of them has another name. */
   readonly called?: Readonly<Record<string, HostNames>>;
 }
 
 /** A host with all its names. One that leaves may have given its name to another since. */
-export function identityOf(name: string, { stays, leaves, called }: KnownHosts): HostIdentity {
+export function identityOf(name: string, { stays, leaves, returns, called }: KnownHosts): HostIdentity {
   const { node = name, others = [], apiPort } = called?.[name] ?? {};
-  const address = (leaves[name] ?? stays[name])?.address ?? name;
+  const address = (leaves[name] ?? stays[name] ?? returns?.[name])?.address ?? name;
   const all = [address, ...(node === name ? [] : [node]), ...others];
   return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
 }
@@ -54,7 +56,11 @@ export function identityOf(name: string, { stays, leaves, called }: KnownHosts):
 /** Every host that has a member of etcd, or may have one. */
 export const hostsOfMembers = (change: KnownHosts): HostAddresses => {
   const besides = [...(change.joins ?? []), ...(change.down ?? [])];
-  return { ...allWithRole(change, "etcd"), ...filterKeys(addressesOf(change.stays), (name) => besides.includes(name)) };
+  return {
+    ...allWithRole(change, "etcd"),
+    ...filterKeys(addressesOf(change.stays), (name) => besides.includes(name)),
+    ...withRole(change.returns ?? {}, "etcd"),
+  };
 };
 
 /** Those of them that keep it. */
@@ -67,3 +73,6 @@ export const nodeNameOf = (name: string, { called }: Pick<KnownHosts, "called">)
 /** Declared names → names of their Nodes. */
 export const nodeNames = (names: readonly string[], change: Pick<KnownHosts, "called">): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));
+
+/** Name → address of the masters that come back. */
+export const returningMasters = ({ returns = {} }: Pick<KnownHosts, "returns">): HostAddresses => addressesOf(returns);

@@ -45,6 +45,8 @@ export interface InventoryFacts {
   readonly unseen?: readonly string[];
   /** Full paths of the files and folders in `host_vars`, beside the inventory and beside the playbooks. */
   readonly hostVars?: readonly string[];
+  /** The same of those that retirements moved aside, the last moved first. */
+  readonly varsAside?: readonly string[];
   /** Files in `host_vars` and `group_vars` there that name a host that leaves, with the lines, from 1. */
   readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];
 }
@@ -136,6 +138,8 @@ const playbooks = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/o
 const besideProbe = (words: string): string => `
 for dir in "$beside" ${playbooks.join(" ")}; do
   for entry in "$dir/host_vars"/*; do [ ! -e "$entry" ] || value hostvars "$entry"; done
+  { ls -dt -- "$dir/host_vars"/retired-[0-9]* 2>/dev/null || :; } | while IFS= read -r aside; do
+    for entry in "$aside"/*; do [ ! -e "$entry" ] || value aside "$entry"; done; done
   { find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' 2>/dev/null || :; } | sort | head -n ${mostVars} | while IFS= read -r file; do
     lines=$(timeout 5 grep -aniE -m 50 -e ${quote(words)} -- "$file" 2>/dev/null | cut -d : -f 1 | tr '\\n' ,)
     [ -z "$lines" ] || value named "$lines $file"
@@ -189,6 +193,7 @@ export function inventoryFacts(stdout: string, path: string, like?: InventoryTex
       unseen: others.unseen,
     }),
     hostVars: listed("hostvars"),
+    ...(parts.has("aside") && { varsAside: listed("aside") }),
     named: listed("named").flatMap(mentionOf),
   };
 }
@@ -237,6 +242,9 @@ export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet
     return names.has(name) || names.has(name.replace(/\.(?:ya?ml|json)$/, ""));
   });
 
+/** Where variables that were moved aside stood before. */
+export const placeOfHostVars = (aside: string): string => aside.replace(/\/[^/]+(\/[^/]+)$/, "$1");
+
 const notReadInWords = (notRead: readonly string[]): string =>
   notRead.length === 0 ? "" : ` (not read: ${notRead.map((name) => escapeControls(name)).join(", ")})`;
 
@@ -272,7 +280,7 @@ const keptCopiesIn = (real: string, text: string): string[] =>
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
 /** So many kept copies of each file are read when a declared master is missing. */
-const mostCopiesRead = 3;
+const mostCopiesRead = 8;
 
 /** Reads the newest kept copies of all files. */
 export const keptCopiesProbe = (facts: InventoryFacts): string =>

@@ -18,7 +18,7 @@ import {
 } from "yaml";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { dropItems, effectiveAssignment } from "../../text/shell-assignments.ts";
+import { appendItem, dropItems, effectiveAssignment, itemsOf } from "../../text/shell-assignments.ts";
 import { hostAndPort } from "../etcd/conf.ts";
 import { isAddressOf } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";
@@ -64,11 +64,17 @@ export function dropMaster(
   if (!Number.isInteger(masterCount) || masterCount < 1)
     throw new Refusal("master-count-impossible", `${COUNT} cannot become ${masterCount}`);
   const urls = dropUrls(yaml, host, others);
-  const count = countNode(urls.text);
-  if (count === undefined || count.value === masterCount) return urls;
+  const text = withMasterCount(urls.text, masterCount);
+  const count = text === urls.text ? [] : [{ path: COUNT, value: String(masterCountOf(urls.text)) }];
+  return { text, dropped: [...urls.dropped, ...count] };
+}
+
+/** Sets `masterCount` where the key exists and differs. @throws Refusal as `dropMaster` does */
+export function withMasterCount(yaml: string, masterCount: number): string {
+  const count = countNode(yaml);
+  if (count === undefined || count.value === masterCount) return yaml;
   const [start, end] = count.node.range;
-  const text = urls.text.slice(0, start) + String(masterCount) + urls.text.slice(end);
-  return { text, dropped: [...urls.dropped, { path: COUNT, value: String(count.value) }] };
+  return yaml.slice(0, start) + String(masterCount) + yaml.slice(end);
 }
 
 /** Adds a URL behind the last of `etcdClientInfo.urls`, written like that one. @throws Refusal as `dropMaster` does */
@@ -113,6 +119,14 @@ export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: stri
   });
   return { text, dropped };
 }
+
+/** Adds to NO_PROXY and no_proxy what `lacking` gives for the items they have. @throws Refusal as `dropNoProxy` does */
+export const addNoProxy = (env: string, lacking: (items: readonly string[]) => readonly string[]): string =>
+  ["NO_PROXY", "no_proxy"].reduce((text, key) => {
+    const assignment = followsTheOther(text, key) ? undefined : effectiveAssignment(text, key);
+    const items = assignment === undefined ? [] : lacking(itemsOf(assignment.value));
+    return assignment === undefined || items.length === 0 ? text : appendItem(text, assignment, items.join(","));
+  }, env);
 
 /** `no_proxy=$NO_PROXY`, or the other way round. */
 function followsTheOther(env: string, key: string): boolean {

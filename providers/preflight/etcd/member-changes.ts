@@ -41,7 +41,7 @@ export function judgeMemberChanges(world: World, whole: Change, before: MembersB
   const isBack = (name: string): boolean =>
     name in settings.etcd.hosts ||
     candidates.includes(name) ||
-    (name in settings.masters && !(name in (before.masters ?? {})));
+    (name in settings.masters && !(name in (before.masters ?? {})) && !mastersWithoutEtcd(settings).includes(name));
   const earlier = filterKeys(before.out, (name) => !isBack(name));
   const begun = filterKeys(earlier, (name) => before.begun.includes(name) && !(name in retired));
   const alone = (name: string, hosts: ClusterHosts): Change => ({

@@ -1,6 +1,7 @@
-/** Refused changes of the list: masters added and removed at once, a new address, a retired master's line put back. */
+/** Refused changes of the list: masters added and removed at once, a new address, a retired master elsewhere. */
 import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
+import { retiredWhen } from "../../change/returns.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
 import { hasRole, stayingMasters } from "../../openshift/host/roles.ts";
@@ -10,7 +11,9 @@ import { isNewMaster } from "../host-identities.ts";
 export const checkListChange: PreflightCheck = (_world, change, before) => {
   if (before === undefined) return {};
   const added = stayingMasters(change).filter((name) => !(name in before));
-  const removed = Object.keys(before).filter((name) => !hasRole(change.stays, name, "master"));
+  const removed = Object.keys(before).filter(
+    (name) => !hasRole(change.stays, name, "master") && change.returns?.[name] === undefined,
+  );
   const moved = stayingMasters(change).filter((name) => name in before && before[name] !== change.stays[name]?.address);
   const refusals = moved.map(
     (name) =>
@@ -25,28 +28,26 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   return { refusals };
 };
 
-/** A retired master's line does not make it a master again. Any other refusal would only follow from this one. */
+/** A retired master comes back only at its own address. Any other refusal would only follow from this one. */
 export function refuseDeclaredAgain(
   world: World,
   change: Change,
   before: HostAddresses | undefined,
   { retired, known }: { readonly retired: HostAddresses; readonly known: RememberedHosts },
 ): Refusal[] {
-  return Object.entries(retired).flatMap(([name]) => {
+  return Object.entries(retired).flatMap(([name, address]) => {
     if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, known[name]?.member !== undefined))
       return [];
-    const { left } = known[name] ?? {};
-    const when = left === undefined ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
     return new Refusal(
       "declared-again",
-      `${name} was retired ${when}, and its line alone does not make it a master again: delete the line and run \`pulumi up\`; or wipe the host, let openshift-ansible set it up as a new master, and declare it then (docs/retired-host.md#when-it-comes-back)`,
+      `${name} was retired ${retiredWhen(known[name]?.left)} at ${address}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)`,
       { about: name },
     );
   });
 }
 
 /** Judged by the etcd member if the host had one, since a Node may register itself again. */
-function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
+export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const view = stayingEtcd(world, change);
   if (view === undefined || membersFitting(name, change, view.etcd.members).length > 0) return false;
   const { cluster } = world;

@@ -7,6 +7,7 @@
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
 import type { MemberChanges } from "../../change/member-inputs.ts";
+import type { Returns } from "../../change/returns.ts";
 import type { Change, Foothold, RememberedHost, World } from "../../change/world.ts";
 import { filterKeys } from "../../collections.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
@@ -42,6 +43,8 @@ export interface Departures {
   readonly open?: HostAddresses;
   /** Members of etcd that leave on their own, or join. */
   readonly members?: MemberChanges;
+  /** Retired masters that come back. */
+  readonly returns?: Returns;
 }
 
 export const noDepartures: Departures = { leaves: {}, named: {}, over: {}, refusals: [], isOpen: false };

@@ -3,6 +3,7 @@ import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
 import type { HostAddresses } from "../../openshift/host/facts.ts";
+import { returningMasters } from "../../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../../openshift/host/paths.ts";
 import { allWithRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -61,7 +62,7 @@ export const membersReported = (world: World, change: Change, before: HostAddres
 
 /** Masters that the cluster names and neither configuration nor state has; for a retired one, a member is enough. */
 const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>
-  undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master") }).filter(
+  undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master"), ...returningMasters(change) }).filter(
     (undeclared) =>
       isNamedMaster(undeclared) || (retiredNameOf(undeclared, change) !== undefined && isAtWork(undeclared)),
   );

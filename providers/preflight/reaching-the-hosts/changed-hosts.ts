@@ -71,10 +71,10 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
 const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
 /** Such a risk does nothing for a staying host today, and would pass unnoticed on the day that it leaves. */
-export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, settings }) => ({
+export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, returns, settings }) => ({
   notes: settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
-    if (!hasRole(stays, name, "master") && !(name in settings.etcd.hosts)) return [];
+    if (!hasRole({ ...stays, ...returns }, name, "master") && !(name in settings.etcd.hosts)) return [];
     return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
   }),
 });

@@ -110,6 +110,8 @@ export interface Replacement {
   readonly keepAs: string;
   /** Full paths of files to remove once the new content was read back; links and folders stay. */
   readonly remove?: readonly string[];
+  /** The new file gets the old one's time of last modification. */
+  readonly keepsTime?: boolean;
   /** Seconds for the whole, validation included. */
   readonly deadline: number;
 }
@@ -137,6 +139,7 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     arrives: sha256Hex(options.content),
     validation: options.validate?.(temporary),
     remove: options.remove ?? [],
+    keepsTime: options.keepsTime === true,
   });
   const expectedCodes = [0, ...Object.values(replaceStops).map((a) => a.exit)];
   const { code, stderr, took } = await host.run(script, {

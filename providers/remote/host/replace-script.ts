@@ -40,6 +40,7 @@ export interface ReplaceScriptOptions {
   readonly validation: string | undefined;
   /** Full paths; removed last. */
   readonly remove: readonly string[];
+  readonly keepsTime?: boolean;
 }
 
 /**
@@ -58,6 +59,7 @@ as_read() { [ "$(readlink -f -- ${path})" = ${path} ] && [ "$(hash ${path})" = $
 as_read || exit ${replaceStops.changed.exit}
 cat > ${temporary} || exit ${replaceStops.arrival.exit}`,
     likeTheOld(path, temporary),
+    options.keepsTime === true ? sh`touch -r ${path} -- ${temporary} || exit ${replaceStops.attributes.exit}` : "",
     sh`[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceStops.arrival.exit}`,
     options.validation === undefined
       ? ""

@@ -74,7 +74,7 @@ export function readEntry(line: string): RecordEntry | undefined {
 }
 
 const numbers = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
-const lists = new Set(["leaves", "stays", "members"]);
+const lists = new Set(["leaves", "stays", "members", "returns"]);
 const texts = new Set(
   "resource does host title what command result outcome reason user sudo from machine program plan after".split(" "),
 );

@@ -66,6 +66,7 @@ export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): I
     ...(begin?.stack === undefined ? [] : [["stack", shown(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", shown(begin.plan)]]),
     ["leaves", shown(namesInShort(begin && whoLeaves({ begin })))],
+    ...(begin?.returns === undefined ? [] : [["comes back", shown(namesInShort(begin.returns))]]),
     ["stays", shown(namesInShort(begin?.stays))],
     [
       "end",

@@ -1,0 +1,79 @@
+/** Switches a retired master on again: node service, static pods, Node. */
+import {
+  type StepContext,
+  hostOfChange,
+  lookAtCluster,
+  ocAsAdmin,
+  permitChange,
+  waitForAnswer,
+} from "../change/apply-context.ts";
+import type { Step } from "../change/step.ts";
+import { askReadiness, listeningProcess, restartSeconds } from "../master-config/apply-restart-api.ts";
+import type { ClusterNode } from "../openshift/cluster/facts.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { sh } from "../text/quote.ts";
+import { messageOf } from "../text/refusal.ts";
+
+/** Seconds for a kubelet to register, and for its network to come up. */
+const nodeSeconds = 300;
+
+export async function startNodeService(
+  context: StepContext,
+  { host, unit }: Step<"start-node-service">,
+): Promise<void> {
+  // the unit reports its start only once the kubelet is up, which the next steps prove
+  const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl --no-block start ${`${unit}.service`} 2>&1`;
+  await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: 60 });
+}
+
+/** Waits until the port is listened on, and an API until it is ready too. */
+export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
+  const { host, manifest, port } = step;
+  const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
+  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
+  await hostOfChange(context, host).run(script, { what: `moving ${manifest} back`, deadline: 30 });
+  const isApi = manifest === "apiserver.yaml";
+  const logs = `\`master-logs ${isApi ? "api api" : "controllers controllers"}\` there tells why not`;
+  await waitForAnswer(
+    context,
+    `${host}: ${isApi ? "API ready" : "controllers running"} (${logs})`,
+    restartSeconds,
+    async () => {
+      if ((await listeningProcess(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
+      const answer = isApi ? await askReadiness(context, host, port) : { ready: true, seen: "" };
+      return answer.ready ? { done: true } : { seen: answer.seen };
+    },
+  );
+}
+
+/** Taints come first, to keep pods off; the last command notes on the Node that all is put back. */
+export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
+  const run = async (words: readonly string[]): Promise<void> => {
+    await permitChange(context);
+    const options = { what: `putting the Node ${step.node} back`, deadline: 60 };
+    await hostOfChange(context, step.host).run(ocAsAdmin(words), options);
+  };
+  await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
+  for (const words of step.first) await run(words);
+  await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
+  await run(step.last);
+}
+
+const awaitNode = (
+  context: StepContext,
+  step: Step<"restore-node">,
+  what: string,
+  isSo: (node: ClusterNode) => boolean,
+): Promise<boolean> =>
+  waitForAnswer(
+    context,
+    `the Node ${step.node} ${what}`,
+    nodeSeconds,
+    async () => {
+      const cluster = await lookAtCluster(context, step.host).catch(messageOf);
+      if (typeof cluster === "string") return { seen: cluster };
+      const node = cluster.nodes.find(({ name }) => name === step.node);
+      return node && isSo(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
+    },
+    2,
+  );

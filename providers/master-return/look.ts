@@ -1,0 +1,82 @@
+/** Reads the copies that retirements kept beside the files they edited, and which credentials are missing. */
+import type { LookAccess } from "../change/look-access.ts";
+import type { Change, World } from "../change/world.ts";
+import { awaitValues, filterKeys, mapValues } from "../collections.ts";
+import { ifReachable, isReachable, partText } from "../openshift/host/facts.ts";
+import { answerPartsInOrder, largestFile, scriptInParts } from "../openshift/host/framed-answers.ts";
+import { identityOf } from "../openshift/host/identity.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { addressesOf, withRole } from "../openshift/host/roles.ts";
+import { askHost } from "../remote/host/host.ts";
+import { runConcurrently } from "../remote/machine/concurrently.ts";
+import { hostPatterns } from "../retirement-report/leftovers/words.ts";
+import { haproxiesIn } from "../settings.ts";
+import { sh } from "../text/quote.ts";
+import type { ReturnFacts } from "./facts.ts";
+import { lookAtCredentials } from "./look-credentials.ts";
+import { isNodeRestored } from "./plan-host.ts";
+
+/** Different copies of one file that are read, and hosts that are asked at the same time. */
+const [mostCopies, hostsAtOnce] = [8, 20];
+
+/** The part `forReturn` of the world. Never throws. */
+export async function lookForReturn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+  const { returns } = change;
+  if (returns === undefined) return {};
+  const out = filterKeys(
+    returns,
+    (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && !isNodeRestored(name, world, change),
+  );
+  const [kept, credentials] = await Promise.all([
+    lookAtKeptTexts(session, world, change),
+    awaitValues(out, (master, name) => lookAtCredentials(session, name, master)),
+  ]);
+  return { forReturn: { kept, credentials: mapValues(credentials, (missing) => missing) } };
+}
+
+async function lookAtKeptTexts(session: LookAccess, world: World, change: Change): Promise<ReturnFacts["kept"]> {
+  const { settings, stays, returns = {} } = change;
+  const words = Object.keys(returns)
+    .map((name) => hostPatterns(name, identityOf(name, change).addresses).short)
+    .join("|");
+  const hosts = { ...addressesOf(haproxiesIn(settings)), ...withRole(stays, "master", "etcd", "node") };
+  const kept: Record<string, ReturnFacts["kept"][string]> = {};
+  await runConcurrently(Object.entries(hosts), hostsAtOnce, async ([name, address]) => {
+    const paths = editedPaths(name, world);
+    if (paths.length === 0) return;
+    const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
+    const answer = await askHost(session.host(name, address), keptTextsProbe(paths, words), options, (stdout) => ({
+      texts: keptTexts(stdout, paths),
+    }));
+    kept[name] = isReachable(answer) ? answer.texts : { unknown: answer.unreachable };
+  });
+  return kept;
+}
+
+function editedPaths(name: string, { hosts, balancers, nodes }: World): string[] {
+  const { etcdConf, masterConfig, masterEnv, flanneld } = masterPaths;
+  const paths = [
+    ...(isReachable(hosts[name]) ? [etcdConf, masterConfig, masterEnv, flanneld] : []),
+    ...(ifReachable(nodes[name])?.flanneldFile ? [flanneld] : []),
+    ...(ifReachable(balancers[name])?.config.files ?? []).map(({ path }) => path),
+  ];
+  return [...new Set(paths)];
+}
+
+/** A copy has the time at which its text was written. @param words an extended regular expression */
+export const keptTextsProbe = (paths: readonly string[], words: string): string =>
+  scriptInParts(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums= count=0
+  for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
+  while read -r _ one && [ $count -lt ${mostCopies} ]; do
+    grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${words} >/dev/null || continue
+    sum=$(sha256sum <"$one"); case $sums in *"$sum"*) continue ;; esac
+    sums=$sums$sum count=$((count + 1)); file "$2" "$one"
+  done; }
+n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
+
+export function keptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
+  const parts = answerPartsInOrder(stdout).filter(([, { state }]) => state === 0);
+  const textsOf = (at: number): string[] =>
+    parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
+  return Object.fromEntries(paths.map((path, at) => [path, textsOf(at)]));
+}

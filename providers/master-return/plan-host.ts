@@ -1,0 +1,160 @@
+/** Plans what is done on a master that comes back: its files, its member, its static pods, its Node. */
+import { hasMember } from "../change/members.ts";
+import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../change/planner.ts";
+import { type ReturningMaster, afterReturn, asJoining } from "../change/returns.ts";
+import type { Step } from "../change/step.ts";
+import type { Change, World } from "../change/world.ts";
+import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
+import { flannelSteps } from "../flannel-network/plan.ts";
+import { returnedAnnotation } from "../openshift/cluster/node-marks.ts";
+import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
+import type { MasterFacts } from "../openshift/master/facts.ts";
+import { disableManifestSteps } from "../static-pods/plan.ts";
+import { sh } from "../text/quote.ts";
+import type { ArchivedCredentials } from "./facts.ts";
+import { configOfToday, envOfToday, flannelOfToday } from "./lists.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
+    "start-node-service": { readonly unit: string };
+    "enable-manifest": { readonly manifest: string; readonly port: number };
+    /** Commands of `oc`: those once the Node is registered, and the one once it is Ready. */
+    "restore-node": {
+      readonly node: string;
+      readonly first: readonly (readonly string[])[];
+      readonly last: readonly string[];
+    };
+  }
+}
+
+export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
+
+/** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
+export const isNodeRestored = (name: string, { cluster }: World, { returns }: Change): boolean =>
+  ifReachable(cluster)?.nodes.some((node) => node.name === name && node.returned === (returns?.[name]?.left ?? "")) ===
+  true;
+
+function missingCredentials(name: string, { forReturn }: World): ArchivedCredentials | undefined {
+  const credentials = forReturn?.credentials[name];
+  return credentials === undefined || "unknown" in credentials ? undefined : credentials;
+}
+
+/** As it is, or as it will be once it is put back. */
+export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>
+  ifReachable(world.hosts[name])?.files.masterConfig ?? missingCredentials(name, world)?.masterConfig;
+
+export function planOwnSteps(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
+  if (isNodeRestored(name, world, change)) return [];
+  const facts = stayingMasterFacts(world, name);
+  const files = master.wasOut ? ownFileSteps(name, facts, world, change) : [];
+  const isOff = (manifest: string): boolean =>
+    !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
+  const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff("etcd.yaml");
+  const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
+  const join = needsJoin ? planJoiningHosts(world, { ...asJoining(change), joins: [name] }) : [];
+  const port = facts.files.masterConfig ? facts.apiPort : (change.called?.[name]?.apiPort ?? facts.apiPort);
+  const isLed = facts.listeners.some((listener) => listener.port === 8444);
+  return [
+    ...onLine("make ready", [
+      ...files,
+      ...join.filter((step) => step.do !== "join-member"),
+      ...serviceSteps(name, facts),
+    ]),
+    ...onLine(
+      "etcd",
+      join.filter((step) => step.do === "join-member"),
+    ),
+    ...onLine("switch on", [
+      ...(isOff("apiserver.yaml") || !facts.readiness.ready ? [manifestStep(name, "apiserver.yaml", port)] : []),
+      ...(isOff("controller.yaml") || !isLed ? [manifestStep(name, "controller.yaml", 8444)] : []),
+    ]),
+    ...onLine("node", [nodeStep(name, master, world, change)]),
+  ];
+}
+
+/** Its credentials, and today's members in its own lists. */
+function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
+  const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
+    const made = file && editOfHostFile(name, file, edit);
+    return made ? [fileEditStep(name, made, title, [])] : [];
+  };
+  const lists = { name, world, change: afterReturn(change), peer: stayingMasters(change)[0] ?? "" };
+  const edits = [
+    ...step(ownMasterConfig(name, world), "today's etcdClientInfo.urls and masterCount", (text) =>
+      configOfToday(text, lists),
+    ),
+    ...step(facts.files.masterEnv, "today's masters in NO_PROXY", (text) => envOfToday(text, lists)),
+  ];
+  const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => flannelOfToday(text, lists));
+  // a master that was retired while it was dead has started with its old lists
+  const off = [
+    ...disableManifestSteps(facts, name, "controller.yaml", 8444, false),
+    ...disableManifestSteps(facts, name, "apiserver.yaml", facts.apiPort, false),
+  ];
+  return [
+    ...credentialSteps(name, world),
+    ...(edits.length > 0 ? [...off, ...edits] : []),
+    ...flannelSteps(name, flannel, facts.flanneld),
+  ];
+}
+
+function credentialSteps(host: string, world: World): Step[] {
+  const missing = missingCredentials(host, world);
+  if (missing === undefined) return [];
+  const { archive, paths } = missing;
+  const title = `put back ${paths.length} files with credentials that it lacks, from ${archive}`;
+  return [
+    {
+      do: "restore-credentials",
+      host,
+      archive,
+      paths,
+      title,
+      commands: [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`],
+    },
+  ];
+}
+
+function serviceSteps(host: string, { nodeService }: MasterFacts): Step[] {
+  if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
+  const { unit } = nodeService;
+  const commands = [sh`systemctl enable --now ${unit}.service`];
+  return [{ do: "start-node-service", host, unit, title: `enable and start ${unit}`, commands }];
+}
+
+const manifestStep = (host: string, manifest: string, port: number): Step => ({
+  do: "enable-manifest",
+  host,
+  manifest,
+  port,
+  title:
+    manifest === "apiserver.yaml"
+      ? `API on: ${manifest} back from disabled/, until it is ready`
+      : `controllers on: ${manifest} back from disabled/, until port ${port} is open`,
+  commands: [`mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`],
+});
+
+function nodeStep(node: string, { left, marks }: ReturningMaster, world: World, change: Change): Step {
+  answeredCluster(world);
+  const called = nodeNameOf(node, change);
+  const { labels = [], taints = [] } = marks ?? {};
+  const first = [
+    ...(taints.length === 0 ? [] : [["adm", "taint", "node", called, "--overwrite", ...taints]]),
+    ...(labels.length === 0 ? [] : [["label", "node", called, "--overwrite", ...labels]]),
+  ];
+  const patch = { metadata: { annotations: { [returnedAnnotation]: left } }, spec: { unschedulable: null } };
+  const last = ["patch", "node", called, "--type=merge", "-p", JSON.stringify(patch)];
+  return {
+    do: "restore-node",
+    host: stayingMasters(change)[0] ?? "",
+    node,
+    first,
+    last,
+    title: `wait until the Node ${called} is Ready; make it schedulable${marks ? ", with the labels and taints that it had" : ""}`,
+    commands: [...first, last].map((words) => sh`oc ${words}`),
+  };
+}

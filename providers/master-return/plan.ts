@@ -1,0 +1,47 @@
+/** The order of a return: the master works before anybody is sent to it. */
+import type { Step } from "../change/step.ts";
+import type { Change, Planner, World } from "../change/world.ts";
+import { countedNoun } from "../pages/layout.ts";
+import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
+import { onLine, planOwnSteps } from "./plan-host.ts";
+import { planFilesBack, planFlannelBack, planPoolsBack } from "./plan-others.ts";
+
+const lineOrder = ["make ready", "etcd", "switch on", "node"];
+
+export const planReturn: Planner = (world, change) => {
+  if (change.returns === undefined) return [];
+  const own = Object.entries(change.returns).flatMap(([name, master]) => planOwnSteps(name, master, world, change));
+  return [
+    ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
+    ...onLine("files", planFilesBack(world, change)),
+    ...onLine("flannel", planFlannelBack(world, change)),
+    ...onLine("balancers", planPoolsBack(world, change)),
+  ];
+};
+
+/** @param steps those of one line */
+export function returnInBrief(steps: readonly Step[], _world: World, change: Change): PartBrief {
+  const what = steps[0]?.line ?? "";
+  const hosts = stepHostsInBrief(steps, change);
+  const has = (words: Readonly<Partial<Record<Step["do"], string>>>): string =>
+    [...new Set(steps.flatMap((step) => words[step.do] ?? []))].join(", ");
+  const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
+  const pods = steps.map((step) => ("manifest" in step && step.manifest === "apiserver.yaml" ? "API" : "controllers"));
+  const on: Readonly<Record<string, string>> = {
+    "make ready": `${hosts}: ${has({
+      "restore-credentials": "credentials from its archive",
+      "disable-manifest": "static pods off",
+      edit: "today's members",
+      "restart-flannel": "flannel",
+      "set-aside-data": "etcd's old data aside",
+      "start-node-service": "node service on",
+    })}`,
+    etcd: `join ${hosts}, wait until it is as far as the others`,
+    "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
+    node: `${hostsInBrief(nodes, change)}: Node Ready, schedulable, its labels`,
+    files: `${hosts}: back in their lists; no restart`,
+    flannel: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
+    balancers: `${hosts}: its lines back where they stood, UP`,
+  };
+  return { what, on: on[what] ?? hosts };
+}

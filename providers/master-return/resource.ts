@@ -1,0 +1,47 @@
+/**
+ * Brings a retired master back, or turns a half-finished retirement round. The chain has the order of leaving, so the
+ * resources before plan nothing for such a master, and this one does all but the inventory. It deletes nothing and
+ * restarts no API; delete forgets.
+ */
+import { certificateAuthority } from "../certificate-authority/resource.ts";
+import { afterReturn } from "../change/returns.ts";
+import { mapValues } from "../collections.ts";
+import { etcdMembership } from "../etcd-membership/resource.ts";
+import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import { loadBalancerPool } from "../load-balancer-pool/resource.ts";
+import { serviceEndpoints } from "../service-endpoints/resource.ts";
+import { restoreCredentials } from "./apply-credentials.ts";
+import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
+import { planReturn, returnInBrief } from "./plan.ts";
+
+export const masterReturn = {
+  type: "MasterReturn",
+  name: "return",
+  outputs: ["afterwards"],
+  list: "masters",
+  asks: ["forReturn"],
+  plan: planReturn,
+  brief: returnInBrief,
+  actions: {
+    "restore-credentials": { apply: restoreCredentials, changes: "host" },
+    "start-node-service": { apply: startNodeService },
+    "enable-manifest": { apply: enableManifest, patience: 90 },
+    "restore-node": { apply: restoreNode },
+  },
+  // the earlier resources wrote their outputs before the master was back
+  facts: (world, change) => {
+    if (change.returns === undefined) return { afterwards: {} };
+    const after = afterReturn(change);
+    return {
+      afterwards: {
+        ...certificateAuthority.facts(world, after, {}),
+        ...etcdMembership.facts(world, after),
+        ...serviceEndpoints.facts(world),
+        pools: mapValues(
+          world.balancers,
+          (_facts, loadBalancer) => loadBalancerPool.facts(world, after, { loadBalancer }).pools,
+        ),
+      },
+    };
+  },
+} satisfies ResourceKind;

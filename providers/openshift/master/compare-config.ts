@@ -1,0 +1,35 @@
+/** In what the master-config.yaml of two masters differ. Only names of keys are told: values may be secret. */
+import { parseDocument } from "yaml";
+import { sortedKeysJson } from "../../collections.ts";
+import { addressMatcher } from "../host/addresses.ts";
+import type { HostIdentity } from "../host/identity.ts";
+
+interface ConfigOfHost {
+  readonly text: string;
+  readonly host: HostIdentity;
+}
+
+/** Top-level keys, but for the hosts' own names and the lists of masters; none if a file is not understood. */
+export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
+  const matchers = [first, second].map(({ host }) => addressMatcher(host));
+  const [ours, theirs] = [first, second].map(({ text }) => settingsIn(text));
+  if (ours === undefined || theirs === undefined) return [];
+  const comparable = (value: unknown): string =>
+    sortedKeysJson(value)
+      .replace(/"masterCount":"?\d+"?/, "")
+      .replace(/[\w.-]+/g, (word) => (matchers.some((isHost) => isHost(word)) ? "" : word));
+  return Object.keys({ ...ours, ...theirs }).filter(
+    (key) => key !== "etcdClientInfo" && comparable(ours[key]) !== comparable(theirs[key]),
+  );
+}
+
+function settingsIn(text: string): Record<string, unknown> | undefined {
+  try {
+    const document = parseDocument(text, { uniqueKeys: false, logLevel: "silent" });
+    const settings: unknown = document.errors.length > 0 ? null : document.toJS();
+    return typeof settings === "object" && settings !== null ? { ...settings } : undefined;
+  } catch {
+    // too many aliases
+    return undefined;
+  }
+}

@@ -1,0 +1,149 @@
+/** May a retired master come back? */
+import { type PreflightCheck, joinJudgements, refusalsFrom } from "../../change/judgement.ts";
+import { hasMember, stayingEtcd } from "../../change/members.ts";
+import { nobodyLeaves } from "../../change/planner.ts";
+import { asJoining, retiredWhen } from "../../change/returns.ts";
+import type { Change, World } from "../../change/world.ts";
+import { refuseEndingCertificates } from "../../etcd-membership/health.ts";
+import { objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
+import { isNodeRestored, ownMasterConfig } from "../../master-return/plan-host.ts";
+import { planReturn } from "../../master-return/plan.ts";
+import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { identityOf } from "../../openshift/host/identity.ts";
+import { masterPaths } from "../../openshift/host/paths.ts";
+import { hasRole, stayingMasters } from "../../openshift/host/roles.ts";
+import { differingSettings } from "../../openshift/master/compare-config.ts";
+import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { escapeControls } from "../../text/quote.ts";
+import type { RefusalCode } from "../../text/refusal-codes.ts";
+import { Refusal } from "../../text/refusal.ts";
+import { differingMachine } from "../host-identities.ts";
+
+const scaleUp =
+  "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)";
+
+/** It is not the machine that left, or the change is about others too. Any other refusal would follow from these. */
+export function refuseOtherReturn(world: World, change: Change): Refusal[] {
+  const returns = Object.entries(change.returns ?? {});
+  const names = returns.map(([name]) => name);
+  const out = returns.filter(([name, { wasOut }]) => wasOut && !isNodeRestored(name, world, change));
+  if (out.length > 1) {
+    const text = `${out.map(([name]) => name).join(" and ")} are retired, and masters come back one at a time: take out the lines of all but one, run \`pulumi up\`, then put the next one back`;
+    return [new Refusal("return-not-alone", text)];
+  }
+  if (names.length > 0 && (!nobodyLeaves(change) || change.joins !== undefined)) {
+    const others = [...Object.keys(change.leaves), ...(change.joins ?? [])].join(", ");
+    const text = `${names.join(", ")} comes back, and the same change is about ${others}: do one, \`pulumi up\`, then the other`;
+    return [new Refusal("return-not-alone", text)];
+  }
+  return returns.flatMap(([name, { address, left, machine }]) => {
+    const facts = world.hosts[name];
+    const who = `${name} was retired ${retiredWhen(left)} and is to come back`;
+    if (!isReachable(facts)) {
+      const text = `${who}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
+      return new Refusal("return-unreachable", text, { about: name });
+    }
+    const other = differingMachine(facts.identity.machineId, machine || undefined);
+    const text = `${who}, and ${address} is another machine now: ${other ?? ""}; ${scaleUp}`;
+    return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
+  });
+}
+
+export const checkReturns: PreflightCheck = (world, change) => {
+  if (change.returns === undefined) return {};
+  const [peer = ""] = stayingMasters(change).filter((name) => isReachable(world.hosts[name]));
+  const hosts = Object.keys(change.returns).flatMap((name) => {
+    const [facts, like] = [ifReachable<MasterFacts>(world.hosts[name]), ifReachable<MasterFacts>(world.hosts[peer])];
+    if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
+    const host = { name, facts, peer, like, hasEtcd: hasRole(change.returns ?? {}, name, "etcd") };
+    // other checks report what is wrong with the members that stay
+    const members =
+      host.hasEtcd && hasMember(name, world, change) === false ? objectionsOfMembers(name, world, change) : [];
+    return {
+      refusals: [
+        ...refuseHost(host, world, change),
+        ...members.filter(({ about, code }) => code !== "etcd-down" && !hasRole(change.stays, about, "etcd")),
+      ],
+      notes: [...notesOnHost(host, world, change)],
+    };
+  });
+  return joinJudgements([...hosts, { refusals: refusalsFrom(() => planReturn(world, change)) }]);
+};
+
+interface ComparedHost {
+  readonly name: string;
+  readonly facts: MasterFacts;
+  readonly hasEtcd: boolean;
+  /** A master that stays, and its facts. */
+  readonly peer: string;
+  readonly like: MasterFacts;
+}
+
+function* refuseHost(host: ComparedHost, world: World, change: Change): Generator<Refusal> {
+  const { name, facts, hasEtcd, peer, like } = host;
+  const refusal = (code: RefusalCode, why: string): Refusal =>
+    new Refusal(code, `${name} cannot come back: ${why}`, { about: `${name} ${why}` });
+  const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
+  const manifests = ["apiserver.yaml", "controller.yaml", ...(needsEtcd ? ["etcd.yaml"] : [])];
+  const lacking = [
+    ...manifests
+      .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
+      .map((manifest) => `${masterPaths.disabled}/${manifest}`),
+    ...(needsEtcd && facts.files.etcdConf === undefined ? [masterPaths.etcdConf] : []),
+    ...(facts.nodeService === undefined ? ["its node service"] : []),
+  ];
+  if (lacking.length > 0)
+    yield refusal("return-incomplete", `it lacks ${lacking.join(", ")}; put that back from its backup, or ${scaleUp}`);
+  for (const why of facts.unreadable) yield refusal("file-unreadable", why);
+  const credentials = world.forReturn?.credentials[name];
+  if (credentials !== undefined && "unknown" in credentials)
+    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUp}`);
+  if (change.returns?.[name]?.wasOut !== true) return;
+  const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
+  const authorities = [
+    ["/etc/origin/master/ca.crt", like.trust.openshift, facts.trust.openshift],
+    ["/etc/etcd/ca.crt", hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
+  ] as const;
+  for (const [path, theirs, own] of authorities)
+    // the first hash is the file's, the others are of its certificates
+    if (!theirs.slice(theirs.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
+      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUp}`);
+  for (const { message } of refuseEndingCertificates(name, facts, hasEtcd, true))
+    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUp}`);
+  for (const [image, other] of differingImages(facts, like))
+    yield refusal(
+      "return-outdated",
+      `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUp}`,
+    );
+}
+
+const imagesOf = ({ manifests }: MasterFacts): string[] =>
+  manifests.flatMap((text) =>
+    [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)].map(([, image = ""]) => image),
+  );
+
+/** Its images of which the other master has only another version, as after an upgrade. */
+function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
+  const repositoryOf = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");
+  const theirs = imagesOf(like);
+  return [...new Set(imagesOf(facts))].flatMap((image) => {
+    const other = theirs.find((candidate) => repositoryOf(candidate) === repositoryOf(image));
+    return other === undefined || theirs.includes(image) ? [] : [[image, other]];
+  });
+}
+
+function* notesOnHost({ name, peer, like }: ComparedHost, world: World, change: Change): Generator<string> {
+  const { wasOut, marks } = change.returns?.[name] ?? {};
+  if (wasOut !== true) return;
+  const hosts = asJoining(change);
+  const differing = differingSettings(
+    { text: ownMasterConfig(name, world)?.text ?? "", host: identityOf(name, hosts) },
+    { text: like.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },
+  );
+  if (differing.length > 0)
+    yield `master-config.yaml of ${name} differs from that of ${peer} in ${escapeControls(differing.join(", "))}: if that was changed meanwhile, change it there first`;
+  if (marks === undefined) yield `the labels of ${name} are not remembered: its Node gets those of its kubelet alone`;
+  for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
+    if (kind === "command")
+      yield `${balancer} gets ${name} before its API runs: its own health check must keep it out until then (docs/return.md)`;
+}

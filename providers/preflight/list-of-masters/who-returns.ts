@@ -1,0 +1,103 @@
+/**
+ * Which retired masters come back by this change.
+ * - a line brings a master back only if this state retired it, at that address
+ * - one that was set up anew, or that its retirement has left whole, is adopted instead
+ * - what an earlier run began goes on until its Node is put back; after that only while files lack it and it works
+ */
+import { membersFitting, stayingEtcd } from "../../change/members.ts";
+import {
+  type ReturningMaster,
+  type ReturningMasters,
+  type Returns,
+  returnsInInputs,
+  stampsOf,
+} from "../../change/returns.ts";
+import type { Change, RememberedHost, World } from "../../change/world.ts";
+import { filterKeys, mapValues } from "../../collections.ts";
+import type { Inputs } from "../../lifecycle/resource-definition.ts";
+import { isNodeRestored } from "../../master-return/plan-host.ts";
+import { planReturn } from "../../master-return/plan.ts";
+import { planInventoryReturn } from "../../ansible-inventory/plan-return.ts";
+import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
+import { hasEtcdManifest } from "../../openshift/master/facts.ts";
+import { type Settings, mastersWithoutEtcd } from "../../settings.ts";
+import { unlessRefused } from "../../text/refusal.ts";
+import { clusterTraceOf, differingMachine, identitiesInState, isTraceUnknown } from "../host-identities.ts";
+import { hasLeftCluster } from "./changed-list.ts";
+
+/** Declared masters that may come back, as far as the state tells. */
+export function returnCandidates(olds: Inputs, settings: Settings): ReturningMasters {
+  const retired = (olds["retired"] ?? {}) as HostAddresses;
+  const known = identitiesInState(olds["known"]);
+  const { begunReturns } = returnsInInputs(olds);
+  return mapValues(settings.masters, ({ address }, name): ReturningMaster | undefined => {
+    if (begunReturns[name]?.address === address) return begunReturns[name];
+    if (retired[name] !== address) return undefined;
+    const { left = "0", machine = "", marks } = known[name] ?? {};
+    return { address, roles: ["master", "etcd", "node"], left, wasOut: true, machine, ...(marks && { marks }) };
+  });
+}
+
+interface Circumstances {
+  /** Nobody leaves or joins. */
+  readonly isAlone: boolean;
+  /** Hosts that cannot be asked may still have to be edited. */
+  readonly isOpen: boolean;
+}
+
+/** @param whole has the candidates as its returns */
+export function judgeReturns(world: World, whole: Change, olds: Inputs, { isAlone, isOpen }: Circumstances): Returns {
+  const before = returnsInInputs(olds);
+  const known = identitiesInState(olds["known"]);
+  const isBegun = (name: string): boolean => name in before.begunReturns;
+  const change = { ...whole, leaves: {}, joins: [] };
+  const candidates = mapValues(whole.returns ?? {}, (master, name): ReturningMaster | undefined => {
+    const hadMember = isBegun(name) ? master.roles.includes("etcd") : known[name]?.member !== undefined;
+    const roles = master.roles.filter((role) => role !== "etcd");
+    const seen = {
+      ...master,
+      roles: needsMember(name, hadMember, world, change) ? [...roles, "etcd" as const] : roles,
+    };
+    if (isBegun(name)) return seen;
+    const wasOut = hasLeftCluster(name, world, change, hadMember);
+    return !wasOut && isSetUpAnew(name, known[name] ?? {}, world, change) ? undefined : { ...seen, wasOut };
+  });
+  const all = { ...change, returns: candidates };
+  const isServing = (name: string): boolean => ifReachable(world.hosts[name])?.readiness.ready === true;
+  const isLate = (name: string): boolean => isBegun(name) && isNodeRestored(name, world, all);
+  const isDue = isAnythingDue(world, all, isBegun);
+  const returning = filterKeys(candidates, (name, { wasOut }) => {
+    if (isLate(name)) return isDue && isAlone && isServing(name);
+    return isBegun(name) || wasOut || (isDue && (isAlone || !isServing(name)));
+  });
+  const fresh = filterKeys(returning, (name) => !isBegun(name));
+  return {
+    returning,
+    begunReturns: filterKeys(candidates, (name) => name in returning || (isBegun(name) && (isOpen || isDue))),
+    lastReturn: { ...before.lastReturn, ...stampsOf(fresh) },
+  };
+}
+
+function needsMember(name: string, hadMember: boolean, world: World, change: Change): boolean {
+  if (membersFitting(name, change, stayingEtcd(world, change)?.etcd.members ?? []).length > 0) return true;
+  const facts = ifReachable(world.hosts[name]);
+  const couldHave = hadMember || (facts !== undefined && hasEtcdManifest(facts));
+  return couldHave && !mastersWithoutEtcd(change.settings).includes(name);
+}
+
+/** The cluster has it, but not as the member, Node and machine that were to leave. */
+function isSetUpAnew(name: string, was: RememberedHost, world: World, change: Change): boolean {
+  if (isTraceUnknown(world, change)) return false;
+  const { members, node } = clusterTraceOf(name, world, change);
+  if (members.length > 0) return !members.includes(was.member ?? "");
+  const isOtherNode = was.node !== undefined && String(node?.created) !== was.node;
+  return isOtherNode || differingMachine(node?.machine ?? "", was.machine) !== undefined;
+}
+
+/** Doubt counts as yes. A Node that was never deleted lacks nothing, unless it is unschedulable. */
+function isAnythingDue(world: World, change: Change, isBegun: (name: string) => boolean): boolean {
+  if (Object.keys(change.returns ?? {}).length === 0) return false;
+  const steps = unlessRefused(() => [...planReturn(world, change), ...planInventoryReturn(world, change)]);
+  const isSchedulable = (name: string): boolean => clusterTraceOf(name, world, change).node?.unschedulable === false;
+  return steps?.some((step) => step.do !== "restore-node" || isBegun(step.node) || !isSchedulable(step.node)) ?? true;
+}

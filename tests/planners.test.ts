@@ -1097,9 +1097,9 @@ describe("what could not be asked is not done", () => {
   for (const [name, plan] of chainPlanners)
     it(`nobody leaves, nobody need be asked: ${name}`, () =>
       assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
-  it("the planners that name what is left of a host are the chain's but for the drain and the static pods", () => {
+  it("the planners that name what is left of a host are the chain's but for the drain, the static pods and the return", () => {
     const cluster = chainPlanners.filter(
-      ([name]) => !["CertificateAuthority", "NodeDrain", "StaticPods"].includes(name),
+      ([name]) => !["CertificateAuthority", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
     );
     assert.deepEqual(
       clusterPlans(change).map((plan) => briefSteps(plan(world, change))),

@@ -104,7 +104,18 @@ const isSecret = (value: unknown): value is { value: unknown } =>
   typeof value === "object" && value !== null && secretMark in value;
 
 const beforePools = ["preflight", "backup", "snapshot", "certificate-authority"];
-const rest = ["drain", "static-pods", "etcd", "master-config", "flannel", "endpoints", "nodes", "inventory", "report"];
+const rest = [
+  "drain",
+  "static-pods",
+  "etcd",
+  "master-config",
+  "flannel",
+  "endpoints",
+  "nodes",
+  "return",
+  "inventory",
+  "report",
+];
 
 describe("a stack with load balancers of kind: command", () => {
   let made: Registered[];

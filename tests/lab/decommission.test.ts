@@ -258,14 +258,14 @@ test("the state holds no key material, and the provider's text is small and cons
   );
   assert.doesNotMatch(state, secret);
   const texts = new Set([...state.matchAll(/"__provider":\s*"((?:[^"\\]|\\.)*)"/g)].map((match) => match[1] ?? ""));
-  assert.equal(texts.size, 14, "one text for each type");
+  assert.equal(texts.size, 15, "one text for each type");
   for (const text of texts) assert.ok(text.length < 3000, `${text.length} bytes`);
 });
 
 test("a second up has nothing to do", onlyWithAll, async () => {
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /17 unchanged/);
+  assert.match(again.output, /18 unchanged/);
   assert.doesNotMatch(again.output, /updated|created/);
 });
 
@@ -287,7 +287,7 @@ test("a copy that is gone and one that was altered are drift, and up mends both"
   const after = (await stack.outputs()) as typeof backups & { backups: typeof backups };
   const fresh = after.backups["master-2.example.com"]?.archive ?? "";
   assert.ok(fresh !== gone && existsSync(fresh));
-  assert.match((await stack.up()).output, /17 unchanged/);
+  assert.match((await stack.up()).output, /18 unchanged/);
 });
 
 test("a preview of two masters fewer names every host's changes and leaves every host byte-identical", async () => {
@@ -344,7 +344,7 @@ test("without --diff a preview ends with the whole change on one screen", onlyWi
   for (const part of [
     /^ {4}Retire master-3\.example\.com \(192\.168\.55\.21\), master-4/,
     /masters 5 → 3 · etcd 5 of 5 healthy → 3: one may fail, 2 before$/m,
-    /from \d+ on, going back takes a restore$/m,
+    /about .+ · undone by putting the lines back$/m,
     /^ +\d+ etcd +remove member [0-9a-f]+ \(master-[34]\),/m,
     /^ +left to you +\/etc\/hosts names /m,
   ])
@@ -737,7 +737,7 @@ test("… the report tells what still names it and what on it still opens the cl
 test("up again has nothing to do", async () => {
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /17 unchanged/);
+  assert.match(again.output, /18 unchanged/);
 });
 
 test("the retired machine is a node of the cluster again, and up leaves it alone: not declared, declared, and once more", async () => {
@@ -760,11 +760,11 @@ test("the retired machine is a node of the cluster again, and up leaves it alone
   const before = await seen();
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /17 unchanged/);
+  assert.match(again.output, /18 unchanged/);
   stack.edit((text) =>
     text.replace("  openshift-masters:nodes:\n", (line) => `${line}    ${name}: { address: ${address} }\n`),
   );
-  for (const expected of [/1 updated/, /17 unchanged/]) {
+  for (const expected of [/1 updated/, /18 unchanged/]) {
     const declared = await stack.up();
     assertSucceeded(declared);
     assert.match(declared.output, expected);
@@ -837,7 +837,7 @@ test(
     const row =
       "echo show stat | socat stdio /var/lib/haproxy/stats | grep ^atomic-openshift-api,master1 | cut -d, -f18";
     assert.equal((await runScriptOn("lb-1", row)).output, "UP\n");
-    assert.match((await stack.up()).output, /17 unchanged/);
+    assert.match((await stack.up()).output, /18 unchanged/);
   },
 );
 

@@ -83,15 +83,16 @@ test("from git: the stack of a checkout goes on, and there is a way back", onlyW
   copyFileSync(stack.config, join(where, "Pulumi.moved.yaml"));
   const message = await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved");
   const [, kept = ""] = /stack import --file (\S+)/.exec(message) ?? [];
-  assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 17 unchanged/);
+  assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 18 unchanged/);
   assert.match(await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"), /nothing to do/);
   await runInFolder(where, "npx", "openshift-masters", "stack", "import", "--stack", "moved", "--file", kept);
   const back = await stack.preview();
-  assert.match(back.output, / 17 unchanged/, back.output.slice(-4000));
+  assert.match(back.output, / 18 unchanged/, back.output.slice(-4000));
 });
 
-/** The text of that type in the state that commit 3785390 left. */
-const released = (_whole: string, type: string): string => {
+/** The text of that type in the state that commit 3785390 left; MasterReturn came later, and keeps its own. */
+const released = (whole: string, type: string): string => {
+  if (type === "MasterReturn") return whole;
   const state = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
   const { checkpoint } = JSON.parse(state) as {
     checkpoint: { latest: { resources: { type: string; inputs?: { __provider?: string } }[] } };

@@ -55,10 +55,12 @@ for (const commit of ["3785390", "ede7d90"])
     const opened = await released.preview("--refresh=false");
     assertSucceeded(opened);
     assert.match(opened.output, / 17 unchanged/, "the program alone is no reason for an update");
+    assert.match(opened.output, / 1 to create/, "MasterReturn came later");
     assertSucceeded(await released.refresh());
     const seen = await released.preview();
     assertSucceeded(seen);
-    assert.doesNotMatch(seen.output, /to (delete|replace|create)/, "each resource is taken for what it was");
+    assert.doesNotMatch(seen.output, /to (delete|replace)/, "each resource is taken for what it was");
+    assert.match(seen.output, / 1 to create/, "MasterReturn, and no other");
     assert.match(seen.output, /fresh set/, "its backups are not here");
     const after = await released.outputs();
     for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints"])
@@ -128,7 +130,7 @@ describe("the state is lost, or old", () => {
     const { retired } = (await stack.outputs()) as { retired: Record<string, { steps: { step: string }[] }> };
     assert.deepEqual(Object.keys(retired), [name]);
     assert.ok(retired[name]?.steps.some(({ step }) => step.startsWith("NodeRemoval: delete the Node")));
-    assert.match((await stack.up()).output, /17 unchanged/);
+    assert.match((await stack.up()).output, /18 unchanged/);
   });
 
   test("the end state is that of an undisturbed run", async () => {
@@ -178,7 +180,7 @@ describe("the state is lost, or old", () => {
       /remove etcd member|\[NodeRemoval\].*delete the Node|master-restart|systemctl reload haproxy/,
     );
     assert.deepEqual(await texts(), was);
-    assert.match((await stack.up()).output, /17 unchanged/);
+    assert.match((await stack.up()).output, /18 unchanged/);
     rmSync(lastWeek, { recursive: true });
   });
 });

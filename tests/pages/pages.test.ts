@@ -30,7 +30,7 @@ describe("the plan", () => {
       `Retire master-3.example.com (192.168.55.21)
 
     masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before
-    about 3 min · from 6 on, going back takes a restore
+    about 3 min · undone by putting the line back
 
   1 back up       4 masters, there and in ./backups                     5 s
   2 snapshot      etcd, from master-2; /etc/etcd of each member        10 s

@@ -1,4 +1,4 @@
-/** The line of a retired master is put back: one reason, whatever the host shows. */
+/** The line of a retired master is put back with another address: one reason, whatever the host shows. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { World } from "../../../providers/change/world.ts";
@@ -7,7 +7,6 @@ import {
   changeWithout,
   healthyWorld,
   master,
-  masterAddress,
   mastersOf,
   memberIdOf,
   probedAt,
@@ -24,7 +23,8 @@ const four = healthyWorld(4);
 const withoutFourthMember = withEtcd(four, ({ members }) => ({
   members: members.filter(({ id }) => id !== memberIdOf(3)),
 }));
-const olds = (known: object) => ({ masters: mastersOf(3), retired: { [m3]: masterAddress(3) }, known });
+const formerAddress = "192.168.55.99";
+const olds = (known: object) => ({ masters: mastersOf(3), retired: { [m3]: formerAddress }, known });
 const judged = (world: World, known: object) =>
   inTexts(preflight.judge(world, change, mastersOf(3), olds(known))).refusals;
 
@@ -41,17 +41,17 @@ const worlds: [string, World][] = [
   ["it is off", unreachable(withoutFourthMember, m3)],
 ];
 
-describe("the line of a retired master is put back", () => {
+describe("the line of a retired master is put back with another address", () => {
   for (const [what, world] of worlds)
     it(what, () =>
       assert.deepEqual(judged(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
-        `${m3} was retired on 2023-11-15, and its line alone does not make it a master again: delete the line and run \`pulumi up\`; or wipe the host, let openshift-ansible set it up as a new master, and declare it then (docs/retired-host.md#when-it-comes-back)`,
+        `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)`,
       ]),
     );
   it("an earlier release retired it, and kept no time", () =>
     assert.match(
       judged(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
-      /^master-3\S+ was retired earlier, /,
+      /^master-3\S+ was retired earlier at 192\.168\.55\.99, /,
     ));
   it("it was set up anew, and is a member of etcd: it is taken as a new one", () =>
     assert.deepEqual(judged(four, {}), []));

@@ -572,10 +572,10 @@ describe("ansible-inventory is asked what an edit does", () => {
 });
 
 describe("kept copies are read", () => {
-  it("the newest three of each file, for a master that is missing", async () => {
+  it("the newest eight of each file, for a master that is missing", async () => {
     put("01", "[masters]\n");
     put("02", "[etcd]\n");
-    for (const n of [1, 2, 3, 4]) {
+    for (const n of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
       put(`01.before-10101${n}-abcdef.orig`, `[masters]\nm${n}\n`);
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
@@ -584,7 +584,7 @@ describe("kept copies are read", () => {
     const [first, second] = inventoryFiles(withKeptCopies(facts, stdout));
     assert.deepEqual(
       first?.former?.map(({ text }) => text),
-      ["m4", "m3", "m2"].map((name) => `[masters]\n${name}\n`),
+      [9, 8, 7, 6, 5, 4, 3, 2].map((n) => `[masters]\nm${n}\n`),
     );
     assert.deepEqual([first.path, second?.former], [join(folder, "01"), []]);
   });

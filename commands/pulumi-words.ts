@@ -38,11 +38,17 @@ export function readableWords(words: readonly string[], message?: string): strin
   return [...words.slice(0, at + 1), ...forPeople, ...runsProgram(words, verb), ...words.slice(at + 1)];
 }
 
-/** The message of an update for `pulumi stack history`. `before`: the masters of the last update, if any. */
-export function messageFor(before: readonly string[] | undefined, now: readonly string[]): string {
+/** The message of an update for `pulumi stack history`. `before` and `retired` are outputs of the last one, if any. */
+export function messageFor(
+  before: readonly string[] | undefined,
+  now: readonly string[],
+  retired: object = {},
+): string {
   if (before === undefined) return `adopt ${now.length} ${now.length === 1 ? "master" : "masters"}`;
   const gone = before.filter((name) => !now.includes(name));
   const joined = now.filter((name) => !before.includes(name));
   if (gone.length > 0) return `retire ${gone.join(", ")}`;
+  const back = joined.filter((name) => name in retired);
+  if (back.length > 0) return `bring back ${back.join(", ")}`;
   return joined.length > 0 ? `adopt ${joined.join(", ")}` : "keep the masters as they are";
 }

@@ -58,8 +58,8 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
     const [before, masters] = (await Promise.all([
       ask("stack", "output", "--json"),
       ask("config", "get", "openshift-masters:masters", "--json", ...config),
-    ])) as [{ masters?: string[] }, { objectValue?: object }];
-    return masters.objectValue && messageFor(before.masters, Object.keys(masters.objectValue));
+    ])) as [{ masters?: string[]; retired?: object }, { objectValue?: object }];
+    return masters.objectValue && messageFor(before.masters, Object.keys(masters.objectValue), before.retired);
   } catch {
     return undefined;
   }

@@ -20,11 +20,16 @@ interface DeclaredEntry {
 }
 
 /** Every declared host: its role, its name, and its entry. */
-function declaredEntries({ stays, settings, logIns = {} }: Change): [role: string, name: string, DeclaredEntry][] {
+function declaredEntries({
+  stays,
+  returns,
+  settings,
+  logIns = {},
+}: Change): [role: string, name: string, DeclaredEntry][] {
   const withSsh = (address: string, name: string) => ({ address, sshAddress: logIns[name]?.sshAddress });
   const { nodes, loadBalancers, etcd } = settings;
   const byRole = {
-    masters: mapValues(withRole(stays, "master"), withSsh),
+    masters: mapValues(withRole({ ...stays, ...returns }, "master"), withSsh),
     "etcd.hosts": etcd.hosts,
     nodes,
     loadBalancers,

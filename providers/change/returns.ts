@@ -1,23 +1,10 @@
 /** Retired masters that come back: what a state keeps of them, and how a change looks with them back. */
 import { z } from "zod";
 import { filterKeys, mapValues } from "../collections.ts";
-import { type NodeMarks, nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
-import { type ClusterHost, withRole, withoutEtcdRole } from "../openshift/host/roles.ts";
+import { nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
+import { withRole, withoutEtcdRole } from "../openshift/host/roles.ts";
 import { withoutEmpty } from "./member-inputs.ts";
-import type { Change } from "./world.ts";
-
-export interface ReturningMaster extends ClusterHost {
-  /** When its retirement began, in seconds since the epoch; `0` if an earlier release kept no time. */
-  readonly left: string;
-  /** It had left etcd, or without a member the Nodes. Otherwise a half-finished retirement turns round. */
-  readonly wasOut: boolean;
-  /** Empty if that was never read. */
-  readonly machine: string;
-  /** Of its Node, as the retirement found it; absent if an earlier release retired it. */
-  readonly marks?: NodeMarks | undefined;
-}
-
-export type ReturningMasters = Readonly<Record<string, ReturningMaster>>;
+import type { Change, ReturningMasters } from "./world.ts";
 
 export interface Returns {
   /** Those that this run works on. */

@@ -10,14 +10,13 @@ import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
 import { type HostAddresses, type Unknown, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import type { KnownHosts } from "../openshift/host/identity.ts";
-import type { ClusterHosts } from "../openshift/host/roles.ts";
+import type { ClusterHost, ClusterHosts } from "../openshift/host/roles.ts";
 import type { AnsibleAnswer } from "../openshift/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { Leftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { Settings } from "../settings.ts";
 import type { LogIns } from "./log-ins.ts";
-import type { ReturningMasters } from "./returns.ts";
 import type { Step } from "./step.ts";
 import type { UndeclaredFacts } from "./undeclared-facts.ts";
 
@@ -75,6 +74,20 @@ export interface Change extends KnownHosts {
   /** The removal plans of all resources, in the chain's order. */
   readonly removals: readonly RemovalPlan[];
 }
+
+/** A retired master that comes back. */
+export interface ReturningMaster extends ClusterHost {
+  /** When its retirement began, in seconds since the epoch; `0` if an earlier release kept no time. */
+  readonly left: string;
+  /** It had left etcd, or without a member the Nodes. Otherwise a half-finished retirement turns round. */
+  readonly wasOut: boolean;
+  /** Empty if that was never read. */
+  readonly machine: string;
+  /** Of its Node, as the retirement found it; absent if an earlier release retired it. */
+  readonly marks?: NodeMarks | undefined;
+}
+
+export type ReturningMasters = Readonly<Record<string, ReturningMaster>>;
 
 /** Computes the steps that are still to be done. */
 export type Planner = (world: World, change: Change) => Step[];

@@ -10,9 +10,15 @@ export interface ArchivedCredentials {
   readonly masterConfig: FileFacts | undefined;
 }
 
+/** The copies that earlier runs kept on a host, as far as they name a master that comes back. */
+interface KeptTexts {
+  /** By the path of the file, the newest first. */
+  readonly texts: Readonly<Record<string, readonly string[]>>;
+}
+
 export interface ReturnFacts {
-  /** Host → path of a file → the texts that earlier runs kept of it and that name such a master, the newest first. */
-  readonly kept: Readonly<Record<string, Readonly<Record<string, readonly string[]>> | Unknown>>;
+  /** By host. */
+  readonly kept: Readonly<Record<string, KeptTexts | Unknown>>;
   /** Only for masters that lack some; `unknown` says why they cannot be had. */
   readonly credentials: Readonly<Record<string, ArchivedCredentials | Unknown>>;
 }

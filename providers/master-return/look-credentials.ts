@@ -7,7 +7,7 @@ import { readManifest } from "../archive/remote/local-archive.ts";
 import { type DecryptionOptions, plainTar } from "../archive/remote/open-archive.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import type { LookAccess } from "../change/look-access.ts";
-import type { ReturningMaster } from "../change/returns.ts";
+import type { ReturningMaster } from "../change/world.ts";
 import { type Unknown, fileFromBytes } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { masterPaths } from "../openshift/host/paths.ts";

@@ -17,7 +17,7 @@ import { lookAtCredentials } from "./look-credentials.ts";
 import { isNodeRestored } from "./plan-host.ts";
 
 /** Different copies of one file that are read, and hosts that are asked at the same time. */
-const [mostCopies, hostsAtOnce] = [8, 20];
+const [mostCopies, askedAtOnce] = [8, 20];
 
 /** The part `forReturn` of the world. Never throws. */
 export async function lookForReturn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
@@ -41,14 +41,14 @@ async function lookAtKeptTexts(session: LookAccess, world: World, change: Change
     .join("|");
   const hosts = { ...addressesOf(haproxiesIn(settings)), ...withRole(stays, "master", "etcd", "node") };
   const kept: Record<string, ReturnFacts["kept"][string]> = {};
-  await runConcurrently(Object.entries(hosts), hostsAtOnce, async ([name, address]) => {
+  await runConcurrently(Object.entries(hosts), askedAtOnce, async ([name, address]) => {
     const paths = editedPaths(name, world);
     if (paths.length === 0) return;
     const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
     const answer = await askHost(session.host(name, address), keptTextsProbe(paths, words), options, (stdout) => ({
       texts: keptTexts(stdout, paths),
     }));
-    kept[name] = isReachable(answer) ? answer.texts : { unknown: answer.unreachable };
+    kept[name] = isReachable(answer) ? answer : { unknown: answer.unreachable };
   });
   return kept;
 }

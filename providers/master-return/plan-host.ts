@@ -1,9 +1,9 @@
 /** Plans what is done on a master that comes back: its files, its member, its static pods, its Node. */
 import { hasMember } from "../change/members.ts";
 import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../change/planner.ts";
-import { type ReturningMaster, afterReturn, asJoining } from "../change/returns.ts";
+import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
-import type { Change, World } from "../change/world.ts";
+import type { Change, ReturningMaster, World } from "../change/world.ts";
 import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
 import { flannelSteps } from "../flannel-network/plan.ts";
 import { returnedAnnotation } from "../openshift/cluster/node-marks.ts";
@@ -122,7 +122,7 @@ function credentialSteps(host: string, world: World): Step[] {
 function serviceSteps(host: string, { nodeService }: MasterFacts): Step[] {
   if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
   const { unit } = nodeService;
-  const commands = [sh`systemctl enable --now ${unit}.service`];
+  const commands = [sh`systemctl enable ${unit}.service`, sh`systemctl --no-block start ${unit}.service`];
   return [{ do: "start-node-service", host, unit, title: `enable and start ${unit}`, commands }];
 }
 

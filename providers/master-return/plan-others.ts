@@ -29,7 +29,7 @@ import {
 import { haproxiesIn } from "../settings.ts";
 import { Refusal, Unanswered, unlessRefused } from "../text/refusal.ts";
 import { isNodeRestored } from "./plan-host.ts";
-import { undoRemoval } from "./undo-removal.ts";
+import { undoByCopy } from "./undo-removal.ts";
 
 /** One kind of list in a file. */
 interface ListEditor {
@@ -45,8 +45,8 @@ interface ListEditor {
 }
 
 function keptTextsOf(host: string, path: string, { forReturn }: World): readonly string[] {
-  const kept = forReturn?.kept[host] ?? {};
-  if (typeof kept.unknown !== "string") return (kept as Record<string, readonly string[]>)[path] ?? [];
+  const kept = forReturn?.kept[host];
+  if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
   throw new Unanswered(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
 }
 
@@ -58,12 +58,12 @@ function listSteps(
   change: Change,
 ): Step[] {
   if (file === undefined) return [];
-  const { where, ofMembers, drop, add, prepare = (text) => text } = editor;
+  const { where, ofMembers, drop, add, prepare = (text: string): string => text } = editor;
   const names = Object.keys(withRole(change.returns ?? {}, ofMembers ? "etcd" : "master"));
   const without = (text: string): string => names.reduce((now, name) => drop(now, identityOf(name, change)), text);
   const copies = keptTextsOf(host, file.path, world).flatMap((copy) => unlessRefused(() => prepare(copy)) ?? []);
   const edit = editOfHostFile(host, file, (text) =>
-    names.reduce((now, name) => add(now, name), undoRemoval(prepare(text), copies, without)),
+    names.reduce((now, name) => add(now, name), undoByCopy(prepare(text), copies, without)),
   );
   return edit
     ? [fileEditStep(host, edit, `put ${Object.keys(returningMasters(change)).join(", ")} back into ${where}`, [])]

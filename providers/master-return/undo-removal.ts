@@ -8,7 +8,7 @@ import { unlessRefused } from "../text/refusal.ts";
  * @param copies the newest first
  * @param without the retirement's edit
  */
-export function undoRemoval(present: string, copies: readonly string[], without: (text: string) => string): string {
+export function undoByCopy(present: string, copies: readonly string[], without: (text: string) => string): string {
   if (without(present) !== present) return present;
   for (const copy of copies) {
     const cut = unlessRefused(() => without(copy)) ?? copy;

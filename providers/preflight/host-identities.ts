@@ -1,7 +1,13 @@
 /** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
 import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
-import type { ReturningMaster, ReturningMasters } from "../change/returns.ts";
-import type { Change, RememberedHost, RememberedHosts, World } from "../change/world.ts";
+import type {
+  Change,
+  RememberedHost,
+  RememberedHosts,
+  ReturningMaster,
+  ReturningMasters,
+  World,
+} from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { type NodeMarks, nodeMarksSchema } from "../openshift/cluster/node-marks.ts";

@@ -18,7 +18,7 @@ import { refuseDeclaredAgain } from "./list-of-masters/changed-list.ts";
 import { judgeDepartures, noDepartures } from "./list-of-masters/departures.ts";
 import { refuseOtherReturn } from "./list-of-masters/returning-masters.ts";
 import { halfRetiredHosts } from "./list-of-masters/undeclared/verdicts.ts";
-import { judgeReturns } from "./list-of-masters/who-returns.ts";
+import { judgeReturns, withSettledReturns } from "./list-of-masters/who-returns.ts";
 
 /** @param before its masters, without those who have left for good */
 const lastUpIn = (olds: Inputs, before: HostAddresses | undefined, change: Change): LastUp => ({
@@ -48,7 +48,8 @@ export const preflight = {
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
   asks: ["budgets", "volumes", "leftovers", "survey", "ansible", "git", "forReturn"],
   plan: () => [],
-  departures: (world, change, olds) => {
+  departures: (world, whole, olds) => {
+    const change = withSettledReturns(world, whole, olds);
     const before = mastersInState(olds);
     const masters =
       before === undefined
@@ -56,7 +57,7 @@ export const preflight = {
         : judgeDepartures(world, change, lastUpIn(olds, before, change));
     const members = judgeMemberChanges(world, change, membersBefore(olds), masters.isOpen);
     const isAlone = Object.keys({ ...masters.leaves, ...members.leaves }).length + members.joins.length === 0;
-    return { ...masters, members, returns: judgeReturns(world, change, olds, { isAlone, isOpen: masters.isOpen }) };
+    return { ...masters, members, returns: judgeReturns(world, whole, olds, { isAlone, isOpen: masters.isOpen }) };
   },
   judge: (world, change, before, olds) => {
     const { known, acknowledged } = lastUpIn(olds, before, change);

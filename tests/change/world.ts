@@ -17,6 +17,7 @@ import {
   type FileFacts,
   type FileReplacement,
   type HostAddresses,
+  type Unknown,
   isReachable,
 } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
@@ -569,7 +570,12 @@ export function swap(text: string, from: string, to: string): string {
   return text.replace(from, to);
 }
 
-function written(world: World, host: string, edit: FileReplacement): World {
+function written(before: World, host: string, edit: FileReplacement): World {
+  const { kept = {}, credentials = {} } = before.forReturn ?? {};
+  const texts = ifKnown(kept[host])?.texts ?? {};
+  const { path, text } = edit.before;
+  const copies = { texts: { ...texts, [path]: [text, ...(texts[path] ?? [])] } };
+  const world = { ...before, forReturn: { credentials, kept: { ...kept, [host]: copies } } };
   const file = fileFactsOf(edit.before.path, edit.after);
   if (host in world.nodes)
     return withNode(world, host, ({ flanneld }) => ({
@@ -586,7 +592,7 @@ function written(world: World, host: string, edit: FileReplacement): World {
     if (facts.files[key]?.text !== edit.before.text) throw new Error(`${host}: ${file.path} is not what was planned`);
     return {
       files: { ...facts.files, [key]: file },
-      ...(key === "masterConfig" ? { configChanged: probedAt } : {}),
+      ...(key === "masterConfig" && !edit.keepsTime ? { configChanged: probedAt } : {}),
       ...(key === "flanneld"
         ? { flanneld: facts.flanneld && { ...facts.flanneld, stale: facts.flanneld.active } }
         : {}),
@@ -596,8 +602,10 @@ function written(world: World, host: string, edit: FileReplacement): World {
 
 function rewritten(world: World, { before, after: text }: FileReplacement): World {
   if (!isReachable(world.inventory)) throw new Error("the inventory cannot be reached");
-  const now = <T extends FileFacts>(file: T): T =>
-    file.path === before.path ? { ...file, ...fileFactsOf(file.path, text), former: [before] } : file;
+  const now = (file: InventoryFileFacts): InventoryFileFacts =>
+    file.path === before.path
+      ? { ...file, ...fileFactsOf(file.path, text), former: [before, ...(file.former ?? [])] }
+      : file;
   const texts = new InventoryTexts(inventoryFiles(world.inventory).map(now));
   return { ...world, inventory: { ...world.inventory, texts } };
 }
@@ -632,6 +640,60 @@ function joined(world: World, { host, joining, through }: Step<"join-member">): 
     etcdData: true,
     etcd: isReachable(other) ? other.etcd : undefined,
   }));
+}
+
+const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
+  facts === undefined || "unknown" in facts ? undefined : facts;
+
+const addressOfMaster = (host: string): string => mastersOf(etcdMemberIds.length)[host] ?? "";
+
+/** The kubelet registers its Node, with its own labels. */
+function withNodeStarted(world: World, name: string): World {
+  const marks = { labels: ["node-role.kubernetes.io/master=true"], taints: [] };
+  const node = {
+    name,
+    ready: true,
+    unschedulable: false,
+    address: addressOfMaster(name),
+    master: true,
+    created: probedAt,
+    marks,
+  };
+  return withCluster(
+    withMaster(world, name, ({ nodeService }) => ({
+      nodeService: nodeService && { ...nodeService, active: true, enabled: true },
+    })),
+    ({ nodes }) => ({ nodes: nodes.some((other) => other.name === name) ? nodes : [...nodes, node] }),
+  );
+}
+
+function withPodOn(world: World, { host, manifest, port }: Step<"enable-manifest">): World {
+  const isApi = manifest === "apiserver.yaml";
+  const on = withMaster(world, host, ({ pods, disabledPods, listeners, readiness }) => ({
+    pods: [...new Set([...pods, manifest])],
+    disabledPods: disabledPods.filter((file) => file !== manifest),
+    listeners: [...listeners, { port, since: probedAt + 60 }],
+    readiness: { ...readiness, ready: readiness.ready || isApi },
+  }));
+  return withCluster(on, ({ endpoints }) => ({
+    endpoints: { ...endpoints, addresses: [...new Set([...endpoints.addresses, addressOfMaster(host)])] },
+  }));
+}
+
+function withNodeRestored(world: World, { node: name, first, last }: Step<"restore-node">): World {
+  const [, returned = ""] = /returned":"(\d+)"/.exec(last.join(" ")) ?? [];
+  const given = (verb: string): string[] =>
+    (first.find((words) => words.includes(verb)) ?? []).filter((word) => word.includes("="));
+  const marks = { labels: given("label"), taints: given("taint") };
+  return withCluster(world, ({ nodes }) => ({
+    nodes: nodes.map((node) => (node.name === name ? { ...node, unschedulable: false, returned, marks } : node)),
+  }));
+}
+
+function withCredentialsBack(world: World, host: string): World {
+  const masterConfig = ifKnown(world.forReturn?.credentials[host])?.masterConfig;
+  const back = withMaster(world, host, ({ files }) => ({ files: { ...files, ...(masterConfig && { masterConfig }) } }));
+  return { ...back, forReturn: { kept: world.forReturn?.kept ?? {}, credentials: {} } };
 }
 
 /** The world once this step, and no later one, is done. */
@@ -742,12 +804,13 @@ export function worldAfter(world: World, step: Step): World {
     case "delete-node":
       return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((node) => node.name !== step.node) }));
     case "start-node-service":
-      return withMaster(world, step.host, ({ nodeService }) => ({
-        nodeService: nodeService && { ...nodeService, active: true, enabled: true },
-      }));
+      return withNodeStarted(world, step.host);
     case "enable-manifest":
+      return withPodOn(world, step);
     case "restore-node":
+      return withNodeRestored(world, step);
     case "restore-credentials":
+      return withCredentialsBack(world, step.host);
     case "restore-host-vars":
     case "commit-inventory":
       return world;

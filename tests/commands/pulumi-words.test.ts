@@ -35,5 +35,6 @@ test("the history says what was done", () => {
   assert.equal(messageFor(undefined, ["a", "b"]), "adopt 2 masters");
   assert.equal(messageFor(["a", "b", "c"], ["a"]), "retire b, c");
   assert.equal(messageFor(["a"], ["a", "b"]), "adopt b");
+  assert.equal(messageFor(["a"], ["a", "b"], { b: {} }), "bring back b");
   assert.equal(messageFor(["a"], ["a"]), "keep the masters as they are");
 });

@@ -26,6 +26,7 @@ import { endpointScript } from "../../providers/service-endpoints/apply.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { nextYearTests } from "./next-year.ts";
+import { bringBack } from "./returns.ts";
 import {
   type PulumiRun,
   TestStack,
@@ -842,6 +843,8 @@ test(
 );
 
 nextYearTests(() => stack, everyone);
+
+test("a retired master comes back by its line, beside clients and writers", () => bringBack("master-3", stack));
 
 test("destroy harms nothing", async () => {
   const prints = await Promise.all(everyone.map(fingerprintOf));

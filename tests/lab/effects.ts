@@ -128,8 +128,8 @@ function fileDifferences(
   const isNamed = (path: string): boolean => path !== "" && (words.has(path) || isNamed(path.replace(/\/[^/]*$/, "")));
   // the folder that a file is moved out of
   const isLeft = (path: string): boolean => commands.some((command) => new RegExp(`^mv ${path}/[^/ ]+ `).test(command));
-  // a service that is disabled loses its link, and gets it back when it is enabled
-  const isLink = (path: string) => path.endsWith(".target.wants") && (words.has("/disable") || words.has("/enable"));
+  // a service that is disabled loses its link
+  const isLink = (path: string) => path.endsWith(".target.wants") && words.has("/disable");
   return [
     ...changed
       .filter((path) => !kept.includes(path) && !edited.has(path) && !besides.includes(path))

@@ -54,7 +54,7 @@ test("a retired master comes back through a kill within each kind of step; no ot
     output,
     /masters 3 → 4 · etcd 3 of 3 healthy → 4: one may fail, as before\n.*undone by deleting the line/,
   );
-  console.log(output.slice(output.indexOf("Bring back")));
+  assert.doesNotMatch(output, /differs from/);
   await besideClients("it comes back", stay, async () => {
     const kinds = ["edit", "set-aside-data", "start-node-service", "join-member", "enable-manifest", "restore-node"];
     for (const kind of [...kinds, "restart-flannel", "balance"])

@@ -1,8 +1,10 @@
 /** What the stories of a master's return share: the files that a retirement edits, and what must be so afterwards. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { everyHost } from "../../lab/cluster.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { type TestStack, runScriptOn } from "./stack.ts";
+import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
+import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 const editedPaths = [
   "/etc/etcd/etcd.conf",
@@ -55,4 +57,26 @@ export async function assertBack(host: string, stack: TestStack): Promise<void> 
   assert.equal(outputs.endpoints.https.length, outputs.masters.length);
   assert.ok(server in (outputs.loadBalancers["lb-0.example.com"]?.["atomic-openshift-api"] ?? {}));
   assert.ok(!(name in { ...outputs.retired, ...outputs.report }));
+}
+
+/** The end of the main story: one of its retired masters comes back, in one run. */
+export async function bringBack(host: string, stack: TestStack): Promise<void> {
+  const { masters } = (await stack.outputs()) as { masters: string[] };
+  const stay = masters.map((name) => name.split(".")[0] ?? name);
+  const apis = await apiProcessesOn(stay);
+  stack.edit((text) =>
+    text.replace(
+      "  openshift-masters:masters:\n",
+      `$&    ${host}.example.com: { address: ${everyHost[host] ?? ""} }\n`,
+    ),
+  );
+  await besideClients(`${host} comes back`, stay, async () => {
+    const ran = await stack.upInBrief();
+    assertSucceeded(ran);
+    assert.match(ran.output, new RegExp(`${host}\\.example\\.com is back: `));
+  });
+  assert.deepEqual(await apiProcessesOn(stay), apis);
+  await assertMembers([...stay, host], [...stay, host]);
+  await assertBack(host, stack);
+  await assertNothingToDo(stack);
 }

@@ -39,6 +39,13 @@ export class ImaginaryStack {
     this.config = config;
   }
 
+  /** The same cluster and state, to go on in another way. */
+  copy(): ImaginaryStack {
+    const copy = new ImaginaryStack(this.world, this.config);
+    for (const [name, inputs] of this.state) copy.state.set(name, inputs);
+    return copy;
+  }
+
   /** @param most steps after which the run is killed */
   async up(most = Infinity): Promise<ImaginaryRun> {
     const run: ImaginaryRun = { refusal: "", steps: [], notes: [], updated: [] };
@@ -84,7 +91,7 @@ export class ImaginaryStack {
 
   #look(wanted: Change, begun: ReadonlySet<string>): { world: World; change: Change } {
     const seen = (change: Change) => {
-      const visited = allWithRole(change, "master", "etcd");
+      const visited = { ...allWithRole(change, "master", "etcd"), ...change.returns };
       const world = { ...this.world, hosts: filterKeys(this.world.hosts, (name) => name in visited) };
       return { world, change: withSeenNames(world, change) };
     };

@@ -9,6 +9,9 @@ interface ConfigOfHost {
   readonly host: HostIdentity;
 }
 
+/** The members of etcd, and patterns of the host's own names. */
+const ownKeys = ["etcdClientInfo", "corsAllowedOrigins"];
+
 /** Top-level keys, but for the hosts' own names and the lists of masters; none if a file is not understood. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
   const matchers = [first, second].map(({ host }) => addressMatcher(host));
@@ -19,7 +22,7 @@ export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): st
       .replace(/"masterCount":"?\d+"?/, "")
       .replace(/[\w.-]+/g, (word) => (matchers.some((isHost) => isHost(word)) ? "" : word));
   return Object.keys({ ...ours, ...theirs }).filter(
-    (key) => key !== "etcdClientInfo" && comparable(ours[key]) !== comparable(theirs[key]),
+    (key) => !ownKeys.includes(key) && comparable(ours[key]) !== comparable(theirs[key]),
   );
 }
 

@@ -76,7 +76,7 @@ function deletedEtcdHosts(
 ): HostAddresses {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   // by its id, since a member may be known under the name of a line that was renamed too
-  const listed = Object.keys({ ...masters, ...etcdHosts, ...change.retired, ...out }).map(
+  const listed = Object.keys({ ...masters, ...etcdHosts, ...change.retired, ...change.returns, ...out }).map(
     (name) => known[name]?.member,
   );
   const byMember = mapValues(known, ({ member }) => {

@@ -4,20 +4,14 @@
  * - one that was set up anew, or that its retirement has left whole, is adopted instead
  * - what an earlier run began goes on until its Node is put back; after that only while files lack it and it works
  */
+import { planInventoryReturn } from "../../ansible-inventory/plan-return.ts";
+import { withSeenNames } from "../../change/host-names.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
-import {
-  type ReturningMaster,
-  type ReturningMasters,
-  type Returns,
-  returnsInInputs,
-  stampsOf,
-} from "../../change/returns.ts";
-import type { Change, RememberedHost, World } from "../../change/world.ts";
+import { type Returns, afterReturn, returnsInInputs, stampsOf } from "../../change/returns.ts";
+import type { Change, RememberedHost, ReturningMaster, ReturningMasters, World } from "../../change/world.ts";
 import { filterKeys, mapValues } from "../../collections.ts";
-import type { Inputs } from "../../lifecycle/resource-definition.ts";
 import { isNodeRestored } from "../../master-return/plan-host.ts";
 import { planReturn } from "../../master-return/plan.ts";
-import { planInventoryReturn } from "../../ansible-inventory/plan-return.ts";
 import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
 import { hasEtcdManifest } from "../../openshift/master/facts.ts";
 import { type Settings, mastersWithoutEtcd } from "../../settings.ts";
@@ -25,8 +19,10 @@ import { unlessRefused } from "../../text/refusal.ts";
 import { clusterTraceOf, differingMachine, identitiesInState, isTraceUnknown } from "../host-identities.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
+type StoredInputs = Record<string, unknown>;
+
 /** Declared masters that may come back, as far as the state tells. */
-export function returnCandidates(olds: Inputs, settings: Settings): ReturningMasters {
+export function returnCandidates(olds: StoredInputs, settings: Settings): ReturningMasters {
   const retired = (olds["retired"] ?? {}) as HostAddresses;
   const known = identitiesInState(olds["known"]);
   const { begunReturns } = returnsInInputs(olds);
@@ -46,7 +42,12 @@ interface Circumstances {
 }
 
 /** @param whole has the candidates as its returns */
-export function judgeReturns(world: World, whole: Change, olds: Inputs, { isAlone, isOpen }: Circumstances): Returns {
+export function judgeReturns(
+  world: World,
+  whole: Change,
+  olds: StoredInputs,
+  { isAlone, isOpen }: Circumstances,
+): Returns {
   const before = returnsInInputs(olds);
   const known = identitiesInState(olds["known"]);
   const isBegun = (name: string): boolean => name in before.begunReturns;
@@ -76,6 +77,15 @@ export function judgeReturns(world: World, whole: Change, olds: Inputs, { isAlon
     begunReturns: filterKeys(candidates, (name) => name in returning || (isBegun(name) && (isOpen || isDue))),
     lastReturn: { ...before.lastReturn, ...stampsOf(fresh) },
   };
+}
+
+/** The change in which candidates that work as masters stay: who else leaves or joins is judged on that. */
+export function withSettledReturns(world: World, whole: Change, olds: StoredInputs): Change {
+  const { returns, ...others } = whole;
+  if (returns === undefined) return whole;
+  const { returning } = judgeReturns(world, whole, olds, { isAlone: false, isOpen: false });
+  const { stays } = afterReturn({ ...whole, returns: filterKeys(returns, (name) => !(name in returning)) });
+  return withSeenNames(world, { ...others, stays, ...(Object.keys(returning).length > 0 && { returns: returning }) });
 }
 
 function needsMember(name: string, hadMember: boolean, world: World, change: Change): boolean {

@@ -59,7 +59,7 @@ test("a retired master comes back through a kill within each kind of step; no ot
     const kinds = ["edit", "set-aside-data", "start-node-service", "join-member", "enable-manifest", "restore-node"];
     for (const kind of [...kinds, "restart-flannel", "balance"])
       await stack.killedBy(`MasterReturn:${kind}:in:kill-engine`);
-    await stack.killedBy("AnsibleInventory:edit-inventory:in:kill-engine");
+    await stack.killedBy("AnsibleInventory:edit-inventory:after:kill-engine");
     const ran = await stack.upInBrief();
     assertSucceeded(ran);
   });

@@ -74,7 +74,8 @@ export function withMasterCount(yaml: string, masterCount: number): string {
   const count = countNode(yaml);
   if (count === undefined || count.value === masterCount) return yaml;
   const [start, end] = count.node.range;
-  return yaml.slice(0, start) + String(masterCount) + yaml.slice(end);
+  const quote = /^["']/.exec(yaml.slice(start, end))?.[0] ?? "";
+  return `${yaml.slice(0, start)}${quote}${masterCount}${quote}${yaml.slice(end)}`;
 }
 
 /** Adds a URL behind the last of `etcdClientInfo.urls`, written like that one. @throws Refusal as `dropMaster` does */

@@ -1,6 +1,6 @@
 /** Injects the faults of `OPENSHIFT_MASTERS_FAULT` at an exact point of a run: once each, and only in a lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { readFileSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import {
   type Fault,
   type FaultKind,
@@ -99,11 +99,23 @@ function strike<K extends FaultKind>(point: FaultPoint, phase: FaultPhase, kinds
   console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
   if (fault.kind === "kill-engine") {
     // gives pulumi time to print the line above, which tests wait for
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+    blockFor(300);
     killEngine();
   }
   if (fault.kind === "kill-provider") process.kill(process.pid, "SIGKILL");
   return fault.kind;
+}
+
+function blockFor(milliseconds: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
+}
+
+function threadsOf(pid: number): number {
+  try {
+    return readdirSync(`/proc/${pid}/task`).length;
+  } catch {
+    return 0;
+  }
 }
 
 /** The nearest ancestor of the name `pulumi`. */
@@ -113,6 +125,8 @@ function killEngine(): void {
     const [, name, parent] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
+      // its port answers until its last thread has ended, and a quick step would be followed by the next
+      for (let pauses = 0; pauses < 500 && threadsOf(pid) > 1; pauses += 1) blockFor(10);
       return;
     }
     pid = Number(parent);

@@ -134,7 +134,7 @@ test("a count that is anchored or commented keeps both; an absent one stays abse
   );
   assert.equal(
     dropMaster('kubernetesMasterConfig:\n  masterCount: "4" # four\n', host, 3).text,
-    "kubernetesMasterConfig:\n  masterCount: 3 # four\n",
+    'kubernetesMasterConfig:\n  masterCount: "3" # four\n',
   );
   assert.deepEqual(dropMaster("kubernetesMasterConfig: {}\n", host, 3).dropped, []);
   assert.equal(masterCountOf("a: 1\n"), undefined);

@@ -17,13 +17,13 @@ import { messageOf } from "../text/refusal.ts";
 /** Seconds for a kubelet to register, and for its network to come up. */
 const nodeSeconds = 300;
 
+/** The start ends only once the kubelet is up: no member is added whose pod nobody would start. */
 export async function startNodeService(
   context: StepContext,
   { host, unit }: Step<"start-node-service">,
 ): Promise<void> {
-  // the unit reports its start only once the kubelet is up, which the next steps prove
-  const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl --no-block start ${`${unit}.service`} 2>&1`;
-  await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: 60 });
+  const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl start ${`${unit}.service`} 2>&1`;
+  await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }
 
 /** Waits until the port is listened on, and an API until it is ready too. */

@@ -51,8 +51,8 @@ export async function lookAtCredentials(
     const paths = listed.filter((path) => isCredential(path) && !there.has(path));
     if (paths.length === 0) break;
     try {
-      const { files } = await readArchivedFiles(archive, paths, session.settings);
-      const config = files.find(({ entry }) => `/${entry.path}` === masterPaths.masterConfig);
+      const archived = await readArchivedFiles(archive, paths, session.settings);
+      const config = archived.files.find(({ entry }) => `/${entry.path}` === masterPaths.masterConfig);
       return { archive, paths, masterConfig: config && fileFromBytes(masterPaths.masterConfig, config.bytes) };
     } catch (error) {
       flaw = messageOf(error);

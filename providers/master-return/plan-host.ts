@@ -122,7 +122,7 @@ function credentialSteps(host: string, world: World): Step[] {
 function serviceSteps(host: string, { nodeService }: MasterFacts): Step[] {
   if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
   const { unit } = nodeService;
-  const commands = [sh`systemctl enable ${unit}.service`, sh`systemctl --no-block start ${unit}.service`];
+  const commands = [sh`systemctl enable ${unit}.service`, sh`systemctl start ${unit}.service`];
   return [{ do: "start-node-service", host, unit, title: `enable and start ${unit}`, commands }];
 }
 

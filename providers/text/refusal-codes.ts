@@ -87,6 +87,7 @@ type MasterListCode =
   | "return-other-machine"
   | "return-incomplete"
   | "return-outdated"
+  | "return-occupied"
   | "return-no-credentials"
   | "state-old"
   | "taken-from-declared"

@@ -269,6 +269,22 @@ describe("a return is refused, and nothing is touched", () => {
         }),
       /image r:5000\/cp:v3\.11\.1, and master-0\S+ runs r:5000\/cp:v3\.11\.2/,
     ],
+    [
+      "it is a plain node by now",
+      (world) =>
+        withCluster(world, ({ nodes }) => ({
+          nodes: [...nodes, { name: m3, ready: true, unschedulable: false, master: false }],
+        })),
+      /was retired on 2023-11-15, and is a Node that is no master now/,
+    ],
+    [
+      "it serves something else by now",
+      on(({ identity }) => ({
+        listeners: [{ port: 8443, since: identity.time }],
+        disabledPods: ["etcd.yaml", "apiserver.yaml"],
+      })),
+      /something else listens there on port 8443/,
+    ],
     ["a member is ill", (world) => withEtcd(world, { healthy: false }, m1), /member on master-1\S+ is not healthy/],
     [
       "no archive has its credentials",

@@ -28,7 +28,7 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   return { refusals };
 };
 
-/** A retired master comes back only at its own address. Any other refusal would only follow from this one. */
+/** A retired master comes back only at its own address, as it was left. Any other refusal would only follow from this one. */
 export function refuseDeclaredAgain(
   world: World,
   change: Change,
@@ -38,9 +38,13 @@ export function refuseDeclaredAgain(
   return Object.entries(retired).flatMap(([name, address]) => {
     if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, known[name]?.member !== undefined))
       return [];
+    const why =
+      change.stays[name]?.address === address
+        ? ", and is a Node that is no master now: take"
+        : ` at ${address}, and comes back only there: correct the address; or take`;
     return new Refusal(
       "declared-again",
-      `${name} was retired ${retiredWhen(known[name]?.left)} at ${address}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)`,
+      `${name} was retired ${retiredWhen(known[name]?.left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)`,
       { about: name },
     );
   });

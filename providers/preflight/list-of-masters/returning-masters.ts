@@ -64,6 +64,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
         ...refuseHost(host, world, change),
         ...members.filter(({ about, code }) => code !== "etcd-down" && !hasRole(change.stays, about, "etcd")),
       ],
+      passing: change.returns?.[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
   });
@@ -115,6 +116,20 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
       "return-outdated",
       `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUp}`,
     );
+}
+
+/** The machine serves something else by now; a static pod that a killed run has just switched off ends by itself. */
+function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
+  const ports = { "apiserver.yaml": facts.apiPort, "controller.yaml": 8444, ...(hasEtcd && { "etcd.yaml": 2379 }) };
+  return Object.entries(ports)
+    .filter(
+      ([manifest, port]) =>
+        !facts.pods.includes(manifest) && facts.listeners.some((listener) => listener.port === port),
+    )
+    .map(([manifest, port]) => {
+      const text = `${name} cannot come back: something else listens there on port ${port}, which ${manifest} needs; end that, or take its line out`;
+      return new Refusal("return-occupied", text, { about: `${name} ${port}` });
+    });
 }
 
 const imagesOf = ({ manifests }: MasterFacts): string[] =>

@@ -1,6 +1,6 @@
 /**
  * Which retired masters come back by this change.
- * - a line brings a master back only if this state retired it, at that address
+ * - a line brings a master back only if this state retired it, at that address, and it has not become a plain node
  * - one that was set up anew, or that its retirement has left whole, is adopted instead
  * - what an earlier run began goes on until its Node is put back; after that only while files lack it and it works
  */
@@ -28,7 +28,7 @@ export function returnCandidates(olds: StoredInputs, settings: Settings): Return
   const { begunReturns } = returnsInInputs(olds);
   return mapValues(settings.masters, ({ address }, name): ReturningMaster | undefined => {
     if (begunReturns[name]?.address === address) return begunReturns[name];
-    if (retired[name] !== address) return undefined;
+    if (retired[name] !== address || name in { ...(olds["masters"] as object | undefined) }) return undefined;
     const { left = "0", machine = "", marks } = known[name] ?? {};
     return { address, roles: ["master", "etcd", "node"], left, wasOut: true, machine, ...(marks && { marks }) };
   });
@@ -61,6 +61,8 @@ export function judgeReturns(
     };
     if (isBegun(name)) return seen;
     const wasOut = hasLeftCluster(name, world, change, hadMember);
+    const isPlainNode = wasOut && clusterTraceOf(name, world, change).node?.master === false;
+    if (isPlainNode) return undefined;
     return !wasOut && isSetUpAnew(name, known[name] ?? {}, world, change) ? undefined : { ...seen, wasOut };
   });
   const all = { ...change, returns: candidates };

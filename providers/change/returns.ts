@@ -11,7 +11,7 @@ export interface Returns {
   readonly returning: ReturningMasters;
   /** Those that the next run judges again; only Preflight keeps them. */
   readonly begunReturns: ReturningMasters;
-  /** Names the last return. A turn-round leaves the later resources' lists as they were: this makes it an update. */
+  /** Of each master its last return. A turn-round leaves later resources' lists alone: this makes it an update. */
   readonly lastReturn: ReturningStamps;
 }
 

@@ -9,13 +9,12 @@ import { withoutSucceeded } from "../change/declared-hosts.ts";
 import type { Judgement } from "../change/judgement.ts";
 import { membersInInputs, withMembers } from "../change/member-inputs.ts";
 import { isAtRest } from "../change/planner.ts";
-import { withReturns } from "../change/returns.ts";
+import { returnsInInputs, withReturns } from "../change/returns.ts";
 import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { returningMasters } from "../openshift/host/identity.ts";
 import { retiringHosts } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
@@ -222,7 +221,9 @@ export class Lifecycle {
     const session = this.#session();
     const wanted = plannedChange(kind, session, news, olds);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
-    const record = filterKeys(earlier, (name) => !(name in returningMasters(wanted)));
+    // by the state: a killed run may have ended the return before this resource had its turn
+    const back = Object.keys(returnsInInputs(news).lastReturn).filter((name) => name in session.settings.masters);
+    const record = filterKeys(earlier, (name) => !back.includes(name));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
@@ -296,7 +297,7 @@ export class Lifecycle {
       return {
         ...keptOutputs(kind, news, olds),
         ...(await this.#facts(after.world, after.change, news, olds)),
-        ...kind.remember?.(progress.records, olds, wanted),
+        ...kind.remember?.(progress.records, olds, back),
         ...(kind.unanswered === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
         record,

@@ -54,8 +54,8 @@ export interface ResourceKind {
   learns?(inputs: Inputs, learnt: LearntFacts): Partial<LearntFacts>;
   /** Facts for the outputs; undefined facts keep their last known value. */
   facts?(world: World, change: Change, inputs: Inputs, before?: Outputs): Outputs;
-  /** What the records of the steps become among the outputs. `done`: the change, unless it failed. */
-  remember?(records: readonly { step: Step; record: object }[], before: Outputs, done?: Change): Outputs;
+  /** What the records of the steps become among the outputs. `back`: masters that are retired no more. */
+  remember?(records: readonly { step: Step; record: object }[], before: Outputs, back?: readonly string[]): Outputs;
   /** Which of the files in its outputs are gone or altered; one line each. */
   lost?(outputs: Outputs): Promise<string[]>;
   /** Drift that `read` reports and no update mends. */

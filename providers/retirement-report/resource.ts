@@ -12,6 +12,7 @@ import { hostsInBrief } from "../pages/outline.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { reportRetirement } from "./apply.ts";
 import { planReport } from "./plan.ts";
+import type { RetirementRecord } from "./record.ts";
 
 export const retirementReport = {
   type: "RetirementReport",
@@ -41,9 +42,12 @@ export const retirementReport = {
     "destroy-credentials": { apply: destroyCredentials, changes: "host" },
     report: { apply: reportRetirement, changes: "nothing" },
   },
-  remember: (records, before, done) => ({
+  remember: (records, before, back = []) => ({
     report: {
-      ...filterKeys({ ...(before["report"] as object | undefined) }, (name) => done?.returns?.[name] === undefined),
+      ...filterKeys(
+        (before["report"] ?? {}) as Record<string, RetirementRecord>,
+        (name, { as }) => !back.includes(name) || as === "staying master",
+      ),
       ...Object.fromEntries(
         records.flatMap(({ step, record }) => (step.do === "report" ? [[step.host, record] as const] : [])),
       ),

@@ -9,6 +9,7 @@ import { rehearsalScript } from "../providers/etcd-snapshot/rehearsal-script.ts"
 import { snapshotScript, v2BackupScript } from "../providers/etcd-snapshot/snapshot-script.ts";
 import { restartAloneScript } from "../providers/flannel-network/restart-script.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
+import { keptTextsProbe } from "../providers/master-return/look.ts";
 import { budgetProbe } from "../providers/node-drain/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/node-drain/drain-script.ts";
 import { volumeProbe } from "../providers/node-drain/stored-volumes.ts";
@@ -89,6 +90,7 @@ export const hostScripts = (): Record<string, string> => ({
   inventoryProbe: inventoryProbe(file.path, sampleHost),
   journalScript: journalScript(["a line"], "mark"),
   keptProbe: keptProbe(["/etc/haproxy/haproxy.cfg"]),
+  keptTextsProbe: keptTextsProbe(["/etc/haproxy/haproxy.cfg"], "master-3"),
   lastWordsScript,
   leasesProbe: leasesProbe(),
   lookAtLockScript,

@@ -65,7 +65,7 @@ function editedPaths(name: string, { hosts, balancers, nodes }: World): string[]
 
 /** A copy has the time at which its text was written. @param words an extended regular expression */
 export const keptTextsProbe = (paths: readonly string[], words: string): string =>
-  scriptInParts(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums= count=0
+  scriptInParts(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
   while read -r _ one && [ $count -lt ${mostCopies} ]; do
     grep -av '^[[:space:]]*#' -- "$one" | grep -aiE -e ${words} >/dev/null || continue

@@ -1,9 +1,8 @@
 /** Which credentials a retired master lacks, and their contents in its newest whole archive. */
-import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
-import { readManifest } from "../archive/remote/local-archive.ts";
+import { readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
 import { type DecryptionOptions, plainTar } from "../archive/remote/open-archive.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import type { LookAccess } from "../change/look-access.ts";
@@ -88,10 +87,8 @@ const manifestSchema = z.object({
 
 /** The archives of a master's files that were taken of this machine, the newest first, with the files they list. */
 async function archivesOf(folder: string, machine: string): Promise<{ archive: string; listed: string[] }[]> {
-  const names = (await readdir(folder).catch(() => [])).filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file));
   const all = await Promise.all(
-    names.map(async (file) => {
-      const archive = join(folder, file.replace(/\.json$/, ""));
+    (await tarArchivesIn(folder)).map(async (archive) => {
       const { data } = manifestSchema.safeParse(await readManifest(archive));
       if (data?.machineId !== machine) return [];
       const files = data.entries.filter(({ type }) => type === "file" || type === "link");

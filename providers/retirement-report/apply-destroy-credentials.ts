@@ -1,8 +1,8 @@
 /** Destroys the credentials on a retired host that a verified archive holds, and proves that they are gone. */
-import { readFile, readdir } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { hashFile, readManifest } from "../archive/remote/local-archive.ts";
+import { hashFile, readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { escapeControls, firstOfList, lastLines, sh } from "../text/quote.ts";
@@ -126,10 +126,8 @@ export async function savedFiles(
   { name, machine }: { readonly name: string; readonly machine: string },
   wanted: ReadonlySet<string>,
 ): Promise<ReadonlySet<string> | undefined> {
-  const names = (await readdir(folder).catch(() => [])).filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file));
   const listed: CandidateArchive[] = [];
-  for (const file of names) {
-    const archive = join(folder, file.replace(/\.json$/, ""));
+  for (const archive of await tarArchivesIn(folder)) {
     const { data } = manifest.safeParse(await readManifest(archive));
     if (data?.host !== name || data.machineId !== machine) continue;
     // without that the encrypted file could not be compared with anything

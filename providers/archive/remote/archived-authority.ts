@@ -1,10 +1,10 @@
 /** The archives of a host on this machine that hold a certificate authority, verified; the newest first. */
-import { lstat, readdir } from "node:fs/promises";
+import { lstat } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { signerFolders } from "../../openshift/host/paths.ts";
 import { type ArchivedAuthority, authorityPlaces } from "../archived-authority.ts";
-import { hashFile, readManifest } from "./local-archive.ts";
+import { hashFile, readManifest, tarArchivesIn } from "./local-archive.ts";
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifest = z.object({
@@ -32,11 +32,8 @@ const manifest = z.object({
  * @param folder of all archives; those of a host are in the one of its name
  */
 export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]> {
-  const files = await readdir(join(folder, host)).catch(() => []);
-  const manifests = files.filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file));
-  const read = await Promise.all(
-    manifests.map((file) => readAuthorityArchive(join(folder, host, file.replace(/\.json$/, "")), host)),
-  );
+  const archives = await tarArchivesIn(join(folder, host));
+  const read = await Promise.all(archives.map((archive) => readAuthorityArchive(archive, host)));
   const all = read.filter((candidate) => candidate !== undefined).sort((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
   const missing = new Set(all.flatMap(({ places }) => places.map(({ path }) => path)));
   const verified: ArchivedAuthority[] = [];

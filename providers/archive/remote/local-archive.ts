@@ -1,7 +1,7 @@
 /** Archives on this machine: hashed, counted, with the manifest beside them. Everything is 0600 in 0700. */
 import { createHash } from "node:crypto";
-import { chmod, lstat, mkdir, open, readFile, rename, rm, statfs } from "node:fs/promises";
-import { dirname } from "node:path";
+import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
+import { dirname, join } from "node:path";
 
 /** Archives up to so many bytes are hashed to detect a change; larger ones are compared by size. */
 const hashedUpTo = 256 * 1024 * 1024;
@@ -147,4 +147,12 @@ export async function syncFolderOf(path: string): Promise<void> {
   const folder = await open(dirname(path)).catch(() => undefined);
   await folder?.sync().catch(() => undefined);
   await folder?.close();
+}
+
+/** Full paths of the tar archives in a host's folder that have a manifest; none where it cannot be read. */
+export async function tarArchivesIn(folder: string): Promise<string[]> {
+  const files = await readdir(folder).catch(() => []);
+  return files
+    .filter((file) => /\.tar(\.gz)?(\.age)?\.json$/.test(file))
+    .map((file) => join(folder, file.replace(/\.json$/, "")));
 }

@@ -1,6 +1,6 @@
 /**
- * How a state keeps the members that leave on their own, or join. Each input is absent while it is empty, so that it
- * makes no difference to states of earlier releases.
+ * How a state keeps the members that leave on their own, join, or came by a scale-up. Each input is absent while it is
+ * empty, so that it makes no difference to states of earlier releases.
  */
 import { z } from "zod";
 import { filterKeys } from "../collections.ts";
@@ -17,20 +17,33 @@ export interface MemberChanges {
   readonly out: ClusterHosts;
   /** Those that the next run judges again. */
   readonly begun: readonly string[];
+  /** @see Change.adopts */
+  readonly adopts?: readonly string[];
+  /** The adopted masters that the next run judges again. */
+  readonly begunAdoptions?: readonly string[];
 }
 
 /** A change of `membersOut` is an update of every resource, as one of the list of masters is. */
-export const memberKeys = ["membersOut", "leavingMembers", "joining", "begunMembers"] as const;
+export const memberKeys = [
+  "membersOut",
+  "leavingMembers",
+  "joining",
+  "begunMembers",
+  "adopting",
+  "begunAdoptions",
+] as const;
 
 const hostsSchema = z.record(z.string(), z.object({ address: z.string(), roles: z.array(z.literal("etcd")) }));
 const hostsIn = (value: unknown): ClusterHosts => hostsSchema.safeParse(value).data ?? {};
 const namesIn = (value: unknown): string[] => z.array(z.string()).safeParse(value).data ?? [];
 
-export const membersInInputs = (inputs: StoredInputs): MemberChanges => ({
+export const membersInInputs = (inputs: StoredInputs): Required<MemberChanges> => ({
   out: hostsIn(inputs["membersOut"]),
   leaves: hostsIn(inputs["leavingMembers"]),
   joins: namesIn(inputs["joining"]),
   begun: namesIn(inputs["begunMembers"]),
+  adopts: namesIn(inputs["adopting"]),
+  begunAdoptions: namesIn(inputs["begunAdoptions"]),
 });
 
 export const withoutEmpty = (inputs: Readonly<Record<string, object>>): StoredInputs =>
@@ -39,10 +52,11 @@ export const withoutEmpty = (inputs: Readonly<Record<string, object>>): StoredIn
 /** The inputs with these members in place of those that they had; what is not given is empty. */
 export const withMembers = (
   inputs: StoredInputs,
-  { out = {}, leaves = {}, joins = [], begun = [] }: Partial<MemberChanges>,
+  { out = {}, leaves = {}, joins = [], begun = [], adopts = [], begunAdoptions = [] }: Partial<MemberChanges>,
 ): StoredInputs => ({
   ...filterKeys(inputs, (key) => !(memberKeys as readonly string[]).includes(key)),
   ...withoutEmpty({ membersOut: out, leavingMembers: leaves, joining: joins, begunMembers: begun }),
+  ...withoutEmpty({ adopting: adopts, begunAdoptions }),
 });
 
 /** Masters that had `etcd: false` and have it no more; their join may be done already. */

@@ -32,40 +32,53 @@ export const fileEditStep = (
   takesOut,
 });
 
-/** A file without the hosts that leave. */
-interface ClearedFile {
+/** One kind of list in a file. */
+export interface ListEdit {
+  /** The hosts that it is to have from now on. */
+  readonly coming: readonly string[];
+  /** Adds a host unless it is there. */
+  readonly add: (text: string, name: string) => string;
+  readonly drop: (text: string, name: string) => { readonly text: string; readonly dropped: readonly unknown[] };
+}
+
+export interface EditedList {
   readonly edit: FileReplacement;
-  /** Hosts that it named; a file may change without naming any. */
-  readonly names: readonly string[];
+  readonly added: readonly string[];
+  /** A file may change without naming any host that leaves. */
+  readonly dropped: readonly string[];
 }
 
-/** Takes every leaving host out of a file; undefined where that changes nothing. */
-export function fileWithoutLeaving(
+/** Puts the coming hosts into a file, then takes the leaving ones out; undefined where that changes nothing. */
+export function editedList(
   host: string,
   file: FileFacts,
-  change: Change,
-  drop: (text: string, name: string) => { readonly text: string; readonly dropped: readonly unknown[] },
-): ClearedFile | undefined {
-  const names: string[] = [];
-  const edit = editOfHostFile(host, file, (text) =>
-    Object.keys(change.leaves).reduce((now, name) => {
-      const after = drop(now, name);
-      if (after.dropped.length > 0) names.push(name);
-      return after.text;
-    }, text),
-  );
-  return edit && { edit, names };
+  { leaves }: Pick<Change, "leaves">,
+  { coming, add, drop }: ListEdit,
+): EditedList | undefined {
+  const [added, dropped]: [string[], string[]] = [[], []];
+  const edit = editOfHostFile(host, file, (before) => {
+    let text = before;
+    for (const name of coming) {
+      const after = add(text, name);
+      if (after !== text) added.push(name);
+      text = after;
+    }
+    for (const name of Object.keys(leaves)) {
+      const after = drop(text, name);
+      if (after.dropped.length > 0) dropped.push(name);
+      text = after.text;
+    }
+    return text;
+  });
+  return edit && { edit, added, dropped };
 }
 
-/** Puts every joining host into a file; undefined where that changes nothing. */
-export function fileWithJoining(
-  host: string,
-  file: FileFacts,
-  { joins = [] }: Change,
-  add: (text: string, name: string) => string,
-): FileReplacement | undefined {
-  return editOfHostFile(host, file, (text) => joins.reduce((now, name) => add(now, name), text));
-}
+/** `put master-4 into NO_PROXY, take master-1 out`. */
+export const listEditInWords = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
+  [
+    ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${list}`]),
+    ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${list}` : ""}`]),
+  ].join(", ");
 
 /** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
 function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
@@ -103,9 +116,11 @@ export function answeredBalancer(world: World, change: Change, balancer: string)
 
 export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leaves).length === 0;
 
-/** No host leaves or comes back, and no member joins. */
+/** No host leaves, comes back or is completed after its scale-up, and no member joins. */
 export const isAtRest = (change: Change): boolean =>
-  nobodyLeaves(change) && (change.joins ?? []).length === 0 && change.returns === undefined;
+  nobodyLeaves(change) &&
+  [...(change.joins ?? []), ...(change.adopts ?? [])].length === 0 &&
+  change.returns === undefined;
 
 /** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
 export const nobodyEverLeft = (change: Change): boolean =>
@@ -121,7 +136,7 @@ const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut
 /** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
-    const steps = unlessRefused(() => plan(world, { ...change, joins: [] }));
+    const steps = unlessRefused(() => plan(world, { ...change, joins: [], adopts: [] }));
     // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
     return (
       steps === undefined ||

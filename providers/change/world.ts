@@ -68,6 +68,8 @@ export interface Change extends KnownHosts {
   /** Hosts of which the member alone leaves now or left earlier, and has not come back. For the record, too. */
   readonly membersOut?: ClusterHosts;
   readonly returns?: ReturningMasters;
+  /** Newly declared masters that stay and work, and that their scale-up has left out of pools or lists. */
+  readonly adopts?: readonly string[];
   readonly settings: Settings;
   /** The hosts' own SSH settings, those of retired hosts included. */
   readonly logIns?: LogIns;

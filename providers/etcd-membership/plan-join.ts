@@ -1,13 +1,12 @@
-/** Plans the return of a master's member: its files ready, the member added and in step, the others' etcd.conf. */
+/** Plans the return of a master's member: its files ready, the member added and in step. */
 import { joiningMember } from "../change/joining.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
-import { editOfHostFile, fileEditStep, fileWithJoining, stayingMasterFacts } from "../change/planner.ts";
+import { editOfHostFile, fileEditStep, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
-import type { Change, Planner, World } from "../change/world.ts";
+import type { Planner, World } from "../change/world.ts";
 import type { ListedMember } from "../openshift/etcd/answers.ts";
-import { type NamedMember, addInitialMember, confForJoining } from "../openshift/etcd/conf.ts";
+import { type NamedMember, confForJoining } from "../openshift/etcd/conf.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 import { Unanswered } from "../text/refusal.ts";
 import { etcdConfOf, etcdOffSteps, setAsideStep } from "./plan.ts";
@@ -18,14 +17,6 @@ declare module "../change/step.ts" {
     "join-member": { readonly joining: NamedMember; readonly through: string };
   }
 }
-
-export const planJoins: Planner = (world, change) =>
-  (change.joins ?? []).length === 0
-    ? []
-    : [
-        ...planJoiningHosts(world, change),
-        ...Object.keys(withRole(change.stays, "etcd")).flatMap((host) => confSteps(host, world, change)),
-      ];
 
 /** The steps on the joining hosts themselves. */
 export const planJoiningHosts: Planner = (world, change) => {
@@ -65,13 +56,4 @@ function joinStep(host: string, joining: NamedMember, through: string, member: L
       : `start its etcd member ${member.id}`;
   const title = `${what}; then wait until it is as far as the others`;
   return { do: "join-member", host, joining, through, title, commands: [start, ...add] };
-}
-
-function confSteps(host: string, world: World, change: Change): Step[] {
-  const { file, reader } = etcdConfOf(world, host);
-  const edit = fileWithJoining(host, file, change, (text, name) =>
-    addInitialMember(text, joiningMember(name, world, change), reader),
-  );
-  const title = `put ${(change.joins ?? []).join(", ")} into ETCD_INITIAL_CLUSTER (etcd is not restarted)`;
-  return edit ? [fileEditStep(host, edit, title, [])] : [];
 }

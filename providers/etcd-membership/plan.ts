@@ -1,9 +1,11 @@
 /** Plans the removal of members, one after the other, and the edits of etcd.conf on the hosts that stay. */
+import { comingMembers, joiningMember } from "../change/joining.ts";
 import { observedMembers, removalQuestion, stayingEtcd } from "../change/members.ts";
 import {
+  editedList,
   fileEditStep,
-  fileWithoutLeaving,
   leavingMasterFacts,
+  listEditInWords,
   nobodyLeaves,
   stayingMasterFacts,
 } from "../change/planner.ts";
@@ -11,7 +13,7 @@ import { faultOnMaster } from "../change/read-back.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { ListedMember } from "../openshift/etcd/answers.ts";
-import { type ConfReader, dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
+import { type ConfReader, addInitialMember, dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../openshift/etcd/quorum.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
 import type { FileFacts } from "../openshift/host/facts.ts";
@@ -181,15 +183,18 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
   return { file, reader: etcdConfReader(facts) };
 }
 
-const planConfEdits = (world: World, change: Change): Step[] =>
+/** ETCD_INITIAL_CLUSTER of the hosts that stay. */
+export const planConfEdits: Planner = (world, change) =>
   Object.keys(withRole(change.stays, "etcd")).flatMap((host): Step[] => {
     const { file, reader } = etcdConfOf(world, host);
-    const cleared = fileWithoutLeaving(host, file, change, (text, name) =>
-      dropFromInitialCluster(text, identityOf(name, change), reader),
-    );
-    if (cleared === undefined) return [];
-    const title = `take ${cleared.names.join(", ")} out of ETCD_INITIAL_CLUSTER (etcd is not restarted)`;
-    return [fileEditStep(host, cleared.edit, title, cleared.names)];
+    const list = editedList(host, file, change, {
+      coming: comingMembers(change),
+      add: (text, name) => addInitialMember(text, joiningMember(name, world, change), reader),
+      drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
+    });
+    if (list === undefined) return [];
+    const title = `${listEditInWords(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;
+    return [fileEditStep(host, list.edit, title, list.dropped)];
   });
 
 export function dropFromInitialCluster(

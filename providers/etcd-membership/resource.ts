@@ -3,7 +3,9 @@
  * rest healthy, switches its etcd off and edits the others' ETCD_INITIAL_CLUSTER; or it joins a master's member again
  * that it took out before. No data is deleted. delete forgets.
  */
+import { comingMembers } from "../change/joining.ts";
 import { stayingEtcd, stayingMembers } from "../change/members.ts";
+import { nobodyLeaves } from "../change/planner.ts";
 import type { Planner } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -15,10 +17,13 @@ import { joinMember } from "./apply-join.ts";
 import { moveLeader, stopLeader } from "./apply-leadership.ts";
 import { stopEtcdService } from "./apply-switch-off.ts";
 import { removeMember, setAsideData } from "./apply.ts";
-import { planJoins } from "./plan-join.ts";
-import { planMembership, unprovedRemoval } from "./plan.ts";
+import { planJoiningHosts } from "./plan-join.ts";
+import { planConfEdits, planMembership, unprovedRemoval } from "./plan.ts";
 
-const planMembers: Planner = (world, change) => [...planMembership(world, change), ...planJoins(world, change)];
+const planMembers: Planner = (world, change) =>
+  nobodyLeaves(change) && comingMembers(change).length > 0
+    ? [...planJoiningHosts(world, change), ...planConfEdits(world, change)]
+    : planMembership(world, change);
 
 export const etcdMembership = {
   type: "EtcdMembership",

@@ -1,12 +1,6 @@
 /** FlannelNetwork: the etcd endpoints of flannel. */
-import { clientUrlBeside } from "../change/joining.ts";
-import {
-  fileEditStep,
-  fileWithJoining,
-  fileWithoutLeaving,
-  nobodyEverLeft,
-  stayingMasterFacts,
-} from "../change/planner.ts";
+import { clientUrlBeside, comingMembers } from "../change/joining.ts";
+import { editedList, fileEditStep, listEditInWords, nobodyEverLeft, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
@@ -57,18 +51,12 @@ export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const cleared = fileWithoutLeaving(host, file, change, (text, name) => dropEndpoint(text, identityOf(name, change)));
-  if (cleared)
-    return fileEditStep(
-      host,
-      cleared.edit,
-      `take ${cleared.names.join(", ")} out of the etcd endpoints`,
-      cleared.names,
-    );
-  const edit = fileWithJoining(host, file, change, (text, name) =>
-    addEndpoint(text, (urls) => clientUrlBeside(urls, name, world, change)),
-  );
-  return edit && fileEditStep(host, edit, `put ${(change.joins ?? []).join(", ")} into the etcd endpoints`, []);
+  const list = editedList(host, file, change, {
+    coming: comingMembers(change),
+    add: (text, name) => addEndpoint(text, (urls) => clientUrlBeside(urls, name, world, change)),
+    drop: (text, name) => dropEndpoint(text, identityOf(name, change)),
+  });
+  return list && fileEditStep(host, list.edit, listEditInWords(list, "the etcd endpoints"), list.dropped);
 }
 
 /** The edit, if any, and the restart that it or an earlier one asks for. */

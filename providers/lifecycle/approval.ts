@@ -1,6 +1,7 @@
 /** With an approved plan, `up` does exactly that plan on exactly the files that it showed, or nothing. */
 import { readFileSync } from "node:fs";
 import type { World } from "../change/world.ts";
+import { groupBy } from "../collections.ts";
 import { type PlanDocument, planSchema } from "../pages/document.ts";
 import { approvedVariable } from "../remote/record/origin.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -41,8 +42,9 @@ export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: Worl
   const edited = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),
   );
-  const changed = edited.filter(({ where, before }) => (current.get(where)?.sha256 ?? before) !== before);
-  return [...new Set(changed.map(({ where }) => where))];
+  // a second edit of a file is made on what the first one writes
+  const first = [...groupBy(edited, ({ where }) => where).values()].map(([edit]) => edit);
+  return first.flatMap(({ where, before }) => ((current.get(where)?.sha256 ?? before) === before ? [] : where));
 }
 
 interface ReadFile {

@@ -58,6 +58,7 @@ export function changeFromInputs(
     ...(Object.keys(returning).length > 0 && { returns: returning }),
     leaves: { ...members.leaves, ...asMasters(leaving) },
     ...(members.joins.length > 0 && { joins: members.joins }),
+    ...(members.adopts.length > 0 && { adopts: members.adopts }),
     ...(Object.keys(members.out).length > 0 && { membersOut: members.out }),
   };
   // names of one that left may be another host's by now

@@ -3,7 +3,7 @@ import { memberKeys, membersInInputs, withMembers } from "../change/member-input
 import { returnKeys } from "../change/returns.ts";
 import { editsOfStep, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
-import { filterKeys, sumOf } from "../collections.ts";
+import { filterKeys, groupBy, sumOf } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { textMapIn } from "./change-from-inputs.ts";
@@ -131,12 +131,19 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
   return [...new Set(known.map(stepLabel)), ...unknown.map((host) => `${host}: ask what is left to do`)];
 }
 
+/** The hash of each file that these steps edit; of one that is edited twice, both. */
+export function shownFiles(steps: readonly Step[]): Record<string, string> {
+  const edits = steps.flatMap((step) => editsOfStep(step).map(({ before }) => ({ host: step.host, ...before })));
+  const byFile = groupBy(edits, ({ host, path }) => `${host}:${path}`);
+  return Object.fromEntries([...byFile].map(([file, some]) => [file, some.map(({ sha256 }) => sha256).join(" ")]));
+}
+
 /** Refuses an edit that `check` did not show, or whose file has changed since. */
 export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
   const files = textMapIn(inputs["files"]);
   for (const edit of editsOfStep(step)) {
     const planned = files[`${step.host}:${edit.before.path}`];
-    if (planned === edit.before.sha256) continue;
+    if (planned?.split(" ").includes(edit.before.sha256) === true) continue;
     return new Refusal(
       "file-changed",
       `${step.host}: ${edit.before.path} ${planned === undefined ? "is not in the plan that was shown" : "was changed after the plan was shown"}: nothing was written; run \`pulumi up\` again and look at the new plan`,

@@ -10,7 +10,7 @@ import type { Judgement } from "../change/judgement.ts";
 import { membersInInputs, withMembers } from "../change/member-inputs.ts";
 import { isAtRest } from "../change/planner.ts";
 import { returnsInInputs, withReturns } from "../change/returns.ts";
-import { driftOfStep, editsOfStep, renderSteps, stepLabel } from "../change/show.ts";
+import { driftOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
@@ -45,6 +45,7 @@ import {
   keptOutputs,
   pendingSteps,
   refusalOfUnshownEdit,
+  shownFiles,
   stepsInHand,
 } from "./outcome.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
@@ -134,11 +135,7 @@ export class Lifecycle {
         const refusal = await this.#pages.showPlan(world, change, before);
         if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
       } else if (this.#isLast && !this.differs(olds, inputs)) await this.#pages.showEnd(world, change, before);
-      const files = Object.fromEntries(
-        (isDue ? steps : []).flatMap((step) =>
-          editsOfStep(step).map((edit) => [`${step.host}:${edit.before.path}`, edit.before.sha256]),
-        ),
-      );
+      const files = shownFiles(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;

@@ -12,7 +12,15 @@ import { standingNow } from "../pages/cluster-standing.ts";
 import { planDocument } from "../pages/document.ts";
 import { endPage } from "../pages/end-page.ts";
 import { roundDuration } from "../pages/layout.ts";
-import { type Plan, type PlannedPart, leavingNow, leftUndone, neverAgain, outlineOf } from "../pages/outline.ts";
+import {
+  type Plan,
+  type PlannedPart,
+  adoptedNow,
+  leavingNow,
+  leftUndone,
+  neverAgain,
+  outlineOf,
+} from "../pages/outline.ts";
 import { planHash } from "../pages/plan-hash.ts";
 import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
@@ -166,6 +174,7 @@ export class RunPages {
       joined: change.joins ?? [],
       returned: Object.keys(change.returns ?? {}),
       adopted: before === undefined ? stayingMasters(change) : [],
+      added: adoptedNow(change, before),
       steps: this.#done.length,
       seconds: (Date.now() - this.#since) / 1000,
       standing: standingNow(world, afterReturn(change)),

@@ -120,7 +120,7 @@ function plannedLeaving(
 export function rememberedLeaving(
   kind: ResourceKind,
   { departures }: LearntFacts,
-  { leaves, retired = {}, membersOut = {}, joins = [] }: Change,
+  { leaves, retired = {}, membersOut = {}, joins = [], adopts = [] }: Change,
 ): Inputs {
   const leaving = withRole(leaves, "master");
   const isJudge = kind.departures !== undefined;
@@ -129,6 +129,8 @@ export function rememberedLeaving(
     leaves: filterKeys(leaves, (name) => !(name in leaving)),
     joins,
     begun: (isJudge ? departures?.members?.begun : undefined) ?? [],
+    adopts,
+    begunAdoptions: (isJudge ? departures?.members?.begunAdoptions : undefined) ?? [],
   };
   const begun = { ...departures?.open, ...leaving };
   const inputs = Object.keys(retired).length === 0 ? {} : { retired, leaving, ...(isJudge && { begun }) };

@@ -1,5 +1,5 @@
-/** LoadBalancerPool: server lines out, lost ones back, and out and in again around a restart. */
-import { answeredBalancer, nobodyLeaves } from "../change/planner.ts";
+/** LoadBalancerPool: server lines in and out, lost ones back, and out and in again around a restart. */
+import { answeredBalancer, listEditInWords, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
@@ -28,12 +28,13 @@ import {
   switchableLines,
 } from "../openshift/haproxy/switch.ts";
 import { canonicalAddress, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
-import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
+import { type FileReplacement, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { allWithRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { allWithRole, leavingMasters, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal, refusedAt, unlessRefused } from "../text/refusal.ts";
+import { adoptedServers, balancerWith } from "./adopted-servers.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -41,6 +42,8 @@ declare module "../change/step.ts" {
       /** The load balancer as it was seen. */
       readonly on: BalancerFacts;
       readonly edits: readonly FileReplacement[];
+      /** Adopted masters that get their first lines. */
+      readonly added?: readonly string[];
       /** At run time, before the edit. */
       readonly drain: readonly PoolServer[];
       /** `address:port` of the servers that go: their open connections are waited for. */
@@ -107,7 +110,8 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
 }
 
 /**
- * Drops the leaving masters' lines, restores lost lines of working ones, and makes up for a killed run's reload.
+ * Adds the adopted masters' lines, drops the leaving ones', restores lost lines of working ones, and makes up for a
+ * killed run's reload. A master that still serves goes only once the adopted ones are proved UP.
  * @param knownLines where the lines of the masters that stay stood when they were last seen
  */
 export const planBalancer =
@@ -116,56 +120,86 @@ export const planBalancer =
     const settings = change.settings.loadBalancers[balancer];
     if (settings?.kind !== "haproxy") return [];
     const back = mastersWithLostLines(world, change, balancer, knownLines);
-    if (nobodyLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer)) return [];
+    const adopts = (change.adopts ?? []).length > 0;
+    const isIdle = nobodyLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
+    if (isIdle && !adopts) return [];
     const facts = answeredBalancer(world, change, balancer);
-    const { config, dropped, peers, takesOut } = refusedAt(balancer, () => withoutLeavingServers(facts, change));
-    const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
-    const edits = editsBetween(facts, after);
-    if (edits.length === 0 && !hasStaleServers(facts)) return [];
-    const wait = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
-    const waiting = peers.length === 0 ? [] : [wait];
+    const pools = { balancer, settings, knownLines, back };
+    const { config, added } = refusedAt(balancer, () => adoptedServers(facts, change));
+    if (isIdle && added.length === 0) return [];
+    const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
+    if (!isServing || (added.length === 0 && !(adopts && facts.unloaded))) return balanceSteps(pools, facts, change);
     return [
-      {
-        do: "balance",
-        host: balancer,
-        on: facts,
-        edits,
-        title: titleOf(settings, edits.length > 0, takesOut, back),
-        takesOut,
-        drain: canSetState(facts) ? dropped.map(serverOf) : [],
-        peers,
-        gone: dropped.map(serverOf),
-        up: expectedUp(after, facts, change),
-        commands: [
-          ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
-          checkCommand(facts),
-          sh`systemctl ${facts.canReload && !settings.restart ? "reload" : "restart"} ${settings.service}`,
-          ...(canSetState(facts) ? [] : waiting),
-        ],
-      },
+      ...balanceSteps({ ...pools, back: [] }, facts, { ...change, leaves: {} }),
+      ...balanceSteps(pools, balancerWith(facts, config), change),
     ];
   };
+
+interface PoolsToPlan {
+  readonly balancer: string;
+  readonly settings: HaproxySettings;
+  readonly knownLines: KnownLines;
+  /** Masters whose lost lines come back. */
+  readonly back: readonly string[];
+}
+
+/** One edit and one reload, or nothing. */
+function balanceSteps(
+  { balancer, settings, knownLines, back }: PoolsToPlan,
+  facts: BalancerFacts,
+  change: Change,
+): Step[] {
+  const { config: grown, added } = refusedAt(balancer, () => adoptedServers(facts, change));
+  const { config, dropped, peers, takesOut } = refusedAt(balancer, () => withoutLeavingServers(grown, facts, change));
+  const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
+  const edits = editsBetween(facts, after);
+  if (edits.length === 0 && !hasStaleServers(facts)) return [];
+  const wait = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
+  const waiting = peers.length === 0 ? [] : [wait];
+  return [
+    {
+      do: "balance",
+      host: balancer,
+      on: facts,
+      edits,
+      title: titleOf(settings, edits.length > 0, { added, takesOut, back }),
+      takesOut,
+      ...(added.length > 0 && { added }),
+      drain: canSetState(facts) ? dropped.map(serverOf) : [],
+      peers,
+      gone: dropped.map(serverOf),
+      up: expectedUp(after, facts, change),
+      commands: [
+        ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
+        checkCommand(facts),
+        sh`systemctl ${facts.canReload && !settings.restart ? "reload" : "restart"} ${settings.service}`,
+        ...(canSetState(facts) ? [] : waiting),
+      ],
+    },
+  ];
+}
 
 function titleOf(
   { service, restart }: HaproxySettings,
   edits: boolean,
-  leaving: readonly string[],
-  back: readonly string[],
+  { added, takesOut, back }: Readonly<Record<"added" | "takesOut" | "back", readonly string[]>>,
 ): string {
   const load = `${restart ? "restart" : "reload"} ${service}`;
   if (!edits) return `${load}: it still runs without the last edit`;
-  const out = leaving.length > 0 ? [`take ${leaving.join(", ")} out of the pools`] : [];
-  const again = back.length > 0 ? [`put the lost lines of ${back.join(", ")} back where they were`] : [];
-  return [...out, ...again, load, "prove the others UP"].join(", ");
+  const lines = listEditInWords({ added, dropped: takesOut }, "the pools");
+  const again = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
+  const proof = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
+  return [lines, again, load, proof].filter((part) => part !== "").join(", ");
 }
 
 function withoutLeavingServers(
+  before: HaproxyConfig,
   facts: BalancerFacts,
   change: Change,
 ): { config: HaproxyConfig; dropped: PoolServer[]; peers: string[]; takesOut: string[] } {
   refuseSharedNames(facts, change);
   refuseUnknownNames(facts, change);
-  let config: HaproxyConfig = facts.config;
+  let config = before;
   const dropped: PoolServer[] = [];
   const peers: string[] = [];
   const takesOut: string[] = [];

@@ -34,9 +34,14 @@ export const loadBalancerPool = {
   brief: (steps, _world, change) => {
     const on = steps.map(({ host }) => host);
     const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
+    const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
+    const done = [
+      ...(added.length > 0 ? [`${hostsInBrief(added, change)} into the pools`] : []),
+      ...(gone.length > 0 ? [`${hostsInBrief(gone, change)} out${added.length > 0 ? "" : " of the pools"}`] : []),
+    ];
     return {
       what: "balancers",
-      on: `${hostsInBrief(on, change)}: ${gone.length > 0 ? `${hostsInBrief(gone, change)} out of the pools` : "lost server lines back"}, reload`,
+      on: `${hostsInBrief(on, change)}: ${done.join(", ") || "lost server lines back"}, reload`,
     };
   },
   removals: ({ loadBalancers }) =>

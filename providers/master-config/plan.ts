@@ -1,24 +1,27 @@
 /** Plans the edits of the staying masters' configuration, and their restarts. */
-import { clientUrlBeside } from "../change/joining.ts";
+import { clientUrlBeside, comingMembers, noProxyItems } from "../change/joining.ts";
 import {
+  type EditedList,
+  editedList,
   fileEditStep,
-  fileWithJoining,
-  fileWithoutLeaving,
   isAtRest,
+  listEditInWords,
   nobodyEverLeft,
   stayingMasterFacts,
 } from "../change/planner.ts";
 import { faultOnMaster } from "../change/read-back.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { withAdoptedServers } from "../load-balancer-pool/adopted-servers.ts";
 import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
-import { type FileFacts, type FileReplacement, isReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { allWithRole, leavingAs, stayingMasters } from "../openshift/host/roles.ts";
 import {
   addClientUrl,
+  addNoProxy,
   clientUrls,
   dropMaster,
   dropNoProxy,
@@ -56,6 +59,7 @@ export const planMasterConfig: Planner = (world, change) => {
   if (nobodyEverLeft(change)) return [];
   const count = stayingMasters(change).length;
   const balancers = haproxyNames(change);
+  const pools = withAdoptedServers(world, change);
   const leases = isReachable(world.cluster) ? world.cluster.controllers : {};
   const masters = stayingMasters(change).toSorted(
     (first, second) => leasesHeldBy(leases, first).length - leasesHeldBy(leases, second).length,
@@ -66,11 +70,7 @@ export const planMasterConfig: Planner = (world, change) => {
     if (masterConfig === undefined)
       throw new Unanswered(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
     const config = configStep(host, masterConfig, world, change);
-    const env =
-      masterEnv &&
-      fileWithoutLeaving(host, masterEnv, leavingAs(change, "master"), (text, name) =>
-        dropNoProxy(text, identityOf(name, change)),
-      );
+    const env = masterEnv && envStep(host, masterEnv, change);
     const changed = config !== undefined || env !== undefined;
     // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
     const isOld =
@@ -90,7 +90,7 @@ export const planMasterConfig: Planner = (world, change) => {
       balancers: around,
       title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
       commands: [
-        ...around.map((name) => `${name}: ${describeTakeOut(world, name, host, change)}`),
+        ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
         ...(count > 1 ? [withdrawCommands(change.stays[host]?.address ?? host)] : []),
         "master-restart api",
         ...around.map((name) => `${name}: put back, proved UP`),
@@ -103,11 +103,7 @@ export const planMasterConfig: Planner = (world, change) => {
       around.length > 0 ? [] : balancers.filter((name) => isOutOfPool(world, change, name, host, isAtRest(change)));
     const title = `put ${host} back into the pools`;
     const back = out.map((balancer): Step => ({ do: "put-back", host: balancer, balancer, node, title }));
-    const steps = [
-      ...(config ? [config] : []),
-      ...(env ? [fileEditStep(host, env.edit, `take ${env.names.join(", ")} out of NO_PROXY`, env.names)] : []),
-      ...(isOld ? [restart()] : []),
-    ];
+    const steps = [...(config ? [config] : []), ...(env ? [env] : []), ...(isOld ? [restart()] : [])];
     return { back, steps };
   });
   // those that a killed run left out come first: the others can only go while they are in service
@@ -115,21 +111,28 @@ export const planMasterConfig: Planner = (world, change) => {
 };
 
 function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const cleared = fileWithoutLeaving(host, file, change, (text, name) => {
-    const after = dropMaster(
-      text,
-      identityOf(name, change),
-      stayingMasters(change).length,
-      otherHostsThan(name, change),
-    );
-    return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
+  const list = editedList(host, file, change, {
+    coming: comingMembers(change),
+    add: (text, name) => {
+      const url = clientUrlBeside(clientUrls(text), name, world, change);
+      return url === undefined ? text : addClientUrl(text, url);
+    },
+    drop: (text, name) => {
+      const count = stayingMasters(change).length;
+      const after = dropMaster(text, identityOf(name, change), count, otherHostsThan(name, change));
+      return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
+    },
   });
-  if (cleared) return fileEditStep(host, cleared.edit, describeConfigEdit(cleared.edit, cleared.names), cleared.names);
-  const edit = fileWithJoining(host, file, change, (text, name) => {
-    const url = clientUrlBeside(clientUrls(text), name, world, change);
-    return url === undefined ? text : addClientUrl(text, url);
+  return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
+}
+
+function envStep(host: string, file: FileFacts, change: Change): Step | undefined {
+  const list = editedList(host, file, leavingAs(change, "master"), {
+    coming: change.adopts ?? [],
+    add: (text, name) => addNoProxy(text, (items) => noProxyItems(items, name, change)),
+    drop: (text, name) => dropNoProxy(text, identityOf(name, change)),
   });
-  return edit && fileEditStep(host, edit, `put ${(change.joins ?? []).join(", ")} into etcdClientInfo.urls`, []);
+  return list && fileEditStep(host, list.edit, listEditInWords(list, "NO_PROXY"), list.dropped);
 }
 
 /** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
@@ -156,13 +159,8 @@ export function mastersAwaitingRestart(world: World, change: Change): string[] {
 }
 
 /** What the edit did, and nothing besides. */
-function describeConfigEdit({ before, after }: FileReplacement, names: readonly string[]): string {
-  const [old, now] = [before.text, after].map((text) => ({
-    urls: clientUrls(text).length,
-    count: masterCountOf(text),
-  }));
-  return [
-    ...(old?.urls === now?.urls ? [] : [`take ${names.join(", ")} out of etcdClientInfo.urls`]),
-    ...(old?.count === now?.count ? [] : [`masterCount ${now?.count ?? ""}`]),
-  ].join(", ");
+function describeConfigEdit(list: EditedList): string {
+  const [old, now] = [list.edit.before.text, list.edit.after].map(masterCountOf);
+  const parts = [listEditInWords(list, "etcdClientInfo.urls"), old === now ? "" : `masterCount ${now ?? ""}`];
+  return parts.filter((part) => part !== "").join(", ");
 }

@@ -1,5 +1,5 @@
 /** Plans the edits on the other hosts: what a retirement took out of their files and pools comes back. */
-import { clientUrlBeside, joiningMember } from "../change/joining.ts";
+import { clientUrlBeside, joiningMember, noProxyItems } from "../change/joining.ts";
 import { answeredBalancer, editOfHostFile, fileEditStep, stayingMasterFacts } from "../change/planner.ts";
 import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
@@ -14,7 +14,6 @@ import { addInitialMember } from "../openshift/etcd/conf.ts";
 import { hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf } from "../openshift/haproxy/remembered-lines.ts";
 import { identityAtBalancer } from "../openshift/haproxy/switch.ts";
-import { isAddressOf } from "../openshift/host/addresses.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf, returningMasters } from "../openshift/host/identity.ts";
 import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
@@ -109,17 +108,6 @@ export const planFilesBack: Planner = (world, change) => {
     step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
   return [...members, ...masters.map(keepingTime)];
 };
-
-/** By name, by address or by both: as the list has every other master. */
-function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
-  if (items.some((item) => isAddressOf(identityOf(name, change), item))) return [];
-  const masters = withRole(change.stays, "master");
-  const hasAll = (words: readonly string[]): boolean => words.every((word) => items.includes(word));
-  return [
-    ...(hasAll(Object.keys(masters)) ? [name] : []),
-    ...(hasAll(Object.values(masters)) ? [returningMasters(change)[name] ?? name] : []),
-  ];
-}
 
 /** The masters one after the other, then all reachable nodes side by side. */
 export const planFlannelBack: Planner = (world, change) => {

@@ -7,6 +7,8 @@ export interface RunEnd {
   /** Names: who left by this run, who was adopted. */
   readonly retired: readonly string[];
   readonly adopted: readonly string[];
+  /** Masters that were added to those of the stack. */
+  readonly added?: readonly string[];
   /** Masters whose members left etcd, and those whose members joined it again. */
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
@@ -33,6 +35,7 @@ const mostShown = 2;
 export function endPage(end: RunEnd): string {
   const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = end;
   const done = [
+    ...inState(end.added ?? [], "adopted"),
     ...inState(retired, "retired"),
     ...inState(end.outOfEtcd ?? [], "out of etcd"),
     ...inState(end.joined ?? [], "in etcd again"),

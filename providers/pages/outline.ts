@@ -82,8 +82,7 @@ function howToGoBack({ world, change }: Plan, leaving: readonly string[]): strin
   if (change.returns !== undefined) return `undone by deleting ${lines(Object.keys(change.returns).length)} again`;
   if (leaving.length === 0) return "";
   const masters = leaving.filter((name) => hasRole(change.leaves, name, "master"));
-  if (masters.some((name) => isAcceptedGone(name, world, change)))
-    return "going back takes that machine, or a scale-up";
+  if (masters.some((name) => isAcceptedGone(name, world, change))) return "going back takes that machine, or a new one";
   if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
   const isByKey = leaving.every((name) => hasRole(change.stays, name, "master"));
   return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
@@ -94,6 +93,10 @@ export const leavingNow = (change: Change, before: HostAddresses | undefined): s
   ...leavingMasters(change).filter((name) => before === undefined || name in before),
   ...leavingMembers(change),
 ];
+
+/** The masters that this change adds to a stack that has some. */
+export const adoptedNow = (change: Change, before: HostAddresses | undefined): string[] =>
+  stayingMasters(change).filter((name) => change.adopts?.includes(name) === true || (before && !(name in before)));
 
 /** A warning for each master that is gone: on its disk it is still a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
@@ -120,7 +123,9 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   const retiring = leaving.filter((name) => retiringHosts(change).includes(name));
   const asWhat = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
   const out = leaving.filter((name) => !retiring.includes(name));
+  const adopted = adoptedNow(change, before);
   const all = [
+    ...(adopted.length === 0 ? [] : [`Adopt ${adopted.join(", ")}`]),
     ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
     ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
     ...(change.joins ?? []).map((name) => `Join ${named(name)} to etcd again`),
@@ -132,8 +137,7 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   if (all.length > 0) return all.join(". ");
   const stays = stayingMasters(change);
   if (before === undefined) return `Adopt ${countedNoun(stays.length, "master")}: nothing is changed but the backups`;
-  const joined = stays.filter((name) => !(name in before));
-  return joined.length > 0 ? `Adopt ${joined.join(", ")}` : "Mend what is not as it was left";
+  return "Mend what is not as it was left";
 }
 
 function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {

@@ -1,4 +1,4 @@
-/** The inventory must be understood and, at adoption, list every declared master. All else gives notes. */
+/** The inventory must be understood and list every master that is adopted with the cluster or for another. All else gives notes. */
 import { notesOnReturn } from "../ansible-inventory/plan-return.ts";
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
@@ -61,9 +61,11 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     ].map(there),
     ...ofAnsible,
   ];
-  return before === undefined
-    ? { refusals: missing, notes, routine }
-    : { notes: [...refusalTexts(missing), ...notes], routine };
+  // a master is not retired for one that no playbook would know
+  const isRefused = ({ about }: Refusal): boolean =>
+    before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
+  const told = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
+  return { refusals: missing.filter(isRefused), notes: [...told, ...notes], routine };
 };
 
 /** What lies beside the inventory and bears on the change. */

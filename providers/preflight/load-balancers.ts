@@ -2,6 +2,7 @@
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { isAtRest } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
+import { withAdoptedServers } from "../load-balancer-pool/adopted-servers.ts";
 import { type Bind, bindInWords, bindsFor, isBoundAt } from "../openshift/haproxy/binds.ts";
 import type { FileEntry } from "../openshift/haproxy/edit.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
@@ -184,7 +185,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
     change.settings.restart === "later"
   )
     return [];
-  return Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+  return Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
     if (!isReachable(facts)) return [];
     const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
     return stayingMasters(change).flatMap((name) => {

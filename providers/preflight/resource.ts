@@ -3,7 +3,7 @@
  * create/update touch nothing on the hosts. It never repairs.
  */
 import { rememberedHostNames } from "../change/host-names.ts";
-import { membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
+import { type MemberChanges, membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
 import { returnsInInputs } from "../change/returns.ts";
 import type { Change } from "../change/world.ts";
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -18,6 +18,7 @@ import { refuseDeclaredAgain } from "./list-of-masters/changed-list.ts";
 import { judgeDepartures, noDepartures } from "./list-of-masters/departures.ts";
 import { refuseOtherReturn } from "./list-of-masters/returning-masters.ts";
 import { halfRetiredHosts } from "./list-of-masters/undeclared/verdicts.ts";
+import { judgeAdoptions } from "./list-of-masters/who-is-adopted.ts";
 import { judgeReturns, withSettledReturns } from "./list-of-masters/who-returns.ts";
 
 /** @param before its masters, without those who have left for good */
@@ -29,7 +30,7 @@ const lastUpIn = (olds: Inputs, before: HostAddresses | undefined, change: Chang
 });
 const mastersInState = ({ masters }: Inputs): HostAddresses | undefined => masters as HostAddresses | undefined;
 
-const membersBefore = (olds: Inputs): MembersBefore => ({
+const membersBefore = (olds: Inputs): MembersBefore & Required<MemberChanges> => ({
   ...membersInInputs(olds),
   masters: mastersInState(olds),
   etcdHosts: (olds["etcdHosts"] ?? {}) as HostAddresses,
@@ -57,7 +58,10 @@ export const preflight = {
         : judgeDepartures(world, change, lastUpIn(olds, before, change));
     const members = judgeMemberChanges(world, change, membersBefore(olds), masters.isOpen);
     const isAlone = Object.keys({ ...masters.leaves, ...members.leaves }).length + members.joins.length === 0;
-    return { ...masters, members, returns: judgeReturns(world, whole, olds, { isAlone, isOpen: masters.isOpen }) };
+    const { isOpen } = masters;
+    const returns = judgeReturns(world, whole, olds, { isAlone, isOpen });
+    const adoptions = judgeAdoptions(world, change, membersBefore(olds), { returning: returns.returning, isOpen });
+    return { ...masters, members: { ...members, ...adoptions }, returns };
   },
   judge: (world, change, before, olds) => {
     const { known, acknowledged } = lastUpIn(olds, before, change);

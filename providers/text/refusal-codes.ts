@@ -76,7 +76,6 @@ type EtcdCode =
   | "manifest-names-others";
 
 type MasterListCode =
-  | "added-and-removed"
   | "master-renamed"
   | "master-moved"
   | "master-replaced"

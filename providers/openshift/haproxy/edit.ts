@@ -81,6 +81,8 @@ export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostI
 const ourMark = " disabled #openshift-masters";
 const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(ourMark);
 
+export const withoutOurMark = (body: string): string => body.replace(ourMark, "");
+
 /**
  * Marks a host's server lines `disabled`, or takes that very mark off again: what a reload uses for a drain where the
  * stats socket is not admin-level. On and off again gives the same bytes; a line that somebody else disabled stays so.
@@ -103,7 +105,7 @@ export function disableHostServers(
   refuseUneditable(meant, host);
   if (disabled) refuseAllDisabled(servers, meant, host);
   const edits = new Map(
-    meant.map(({ line }) => [line, disabled ? withDisabledMark(line.body) : line.body.replace(ourMark, "")]),
+    meant.map(({ line }) => [line, disabled ? withDisabledMark(line.body) : withoutOurMark(line.body)]),
   );
   return { config: withEditedLines(config, edits), changed: meant.map(serverPlaceOf) };
 }

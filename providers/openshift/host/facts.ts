@@ -93,6 +93,13 @@ export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   sha256: sha256Hex(bytes),
 });
 
+/** A file as it will be read once it has this text, in the encoding that it has. */
+export function fileWithText(file: FileFacts, text: string): FileFacts {
+  if (text === file.text) return file;
+  const isUtf8 = sha256Hex(Buffer.from(file.text)) === file.sha256;
+  return fileFromBytes(file.path, Buffer.from(text, isUtf8 ? "utf8" : "latin1"));
+}
+
 export function fileFromPart(part: AnswerPart | undefined, path: string): FileFacts | undefined {
   if (part?.state !== 0) return undefined;
   return fileFromBytes(path, part.bytes);

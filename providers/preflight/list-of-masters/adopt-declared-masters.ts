@@ -1,11 +1,13 @@
-/** A newly declared master must work as one already: with a Node, an endpoint and its server lines. */
+/** A newly declared master must work as one already: with a Node, an endpoint, and a place in the pools. */
 import { type PreflightCheck, trueUnlessRefused } from "../../change/judgement.ts";
+import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { hostsOfStayingMembers, nodeNameOf } from "../../openshift/host/identity.ts";
+import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../../openshift/host/identity.ts";
 import { allWithRole, hasRole, isEtcdApart, stayingMasters } from "../../openshift/host/roles.ts";
+import { hostsInGroupOrder } from "../../openshift/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../openshift/master/config.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
@@ -24,7 +26,11 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   return {
     refusals: fresh.flatMap((name) => [...refuseIncomplete(name, world, change)]),
     passing: clusterGone,
-    notes: stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)]),
+    // a retirement puts the counts right
+    notes: nobodyLeaves(change)
+      ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
+      : [],
+    left: before === undefined ? [] : fresh.flatMap((name) => [...leftByScaleUp(name, world, change)]),
   };
 };
 
@@ -41,6 +47,7 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
         { about: name },
       );
   }
+  if (change.adopts?.includes(name) === true) return;
   for (const [balancer, facts] of Object.entries(balancers)) {
     if (!isReachable(facts) || facts.config.files.length === 0) continue;
     if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))
@@ -50,6 +57,18 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
         { about: `${name} ${balancer}` },
       );
   }
+}
+
+/** What a scale-up may have left undone, and no step does. */
+function* leftByScaleUp(name: string, { hosts, inventory }: World, change: Change): Generator<string> {
+  const facts = ifReachable(hosts[name]);
+  if (facts === undefined) return;
+  const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
+  if (!hasFlannel(name) && stayingMasters(change).some(hasFlannel))
+    yield `${name} runs no flanneld, as other masters do: set it up there`;
+  if (!isReachable(inventory) || !hasRole(change.stays, name, "etcd")) return;
+  const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
+  if (listed?.length === 0) yield `${name} has a member of etcd: put it into [etcd] of the inventory`;
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {

@@ -1,19 +1,15 @@
-/** Refused changes of the list: masters added and removed at once, a new address, a retired master elsewhere. */
+/** Refused changes of the list: a new address, and a retired master elsewhere. */
 import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import { retiredWhen } from "../../change/returns.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
-import { hasRole, stayingMasters } from "../../openshift/host/roles.ts";
+import { stayingMasters } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";
 
 export const checkListChange: PreflightCheck = (_world, change, before) => {
   if (before === undefined) return {};
-  const added = stayingMasters(change).filter((name) => !(name in before));
-  const removed = Object.keys(before).filter(
-    (name) => !hasRole(change.stays, name, "master") && change.returns?.[name] === undefined,
-  );
   const moved = stayingMasters(change).filter((name) => name in before && before[name] !== change.stays[name]?.address);
   const refusals = moved.map(
     (name) =>
@@ -23,8 +19,6 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
         { about: name },
       ),
   );
-  const both = `masters are added (${added.join(", ")}) and removed (${removed.join(", ")}) in one change: do one, \`pulumi up\`, then the other`;
-  if (added.length > 0 && removed.length > 0) refusals.unshift(new Refusal("added-and-removed", both));
   return { refusals };
 };
 
@@ -44,7 +38,7 @@ export function refuseDeclaredAgain(
         : ` at ${address}, and comes back only there: correct the address; or take`;
     return new Refusal(
       "declared-again",
-      `${name} was retired ${retiredWhen(known[name]?.left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)`,
+      `${name} was retired ${retiredWhen(known[name]?.left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
       { about: name },
     );
   });

@@ -1,7 +1,8 @@
 /** Starting, stopping and asking the lab's hosts: system containers, each with its own systemd, sshd and address. */
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runCommand } from "../tools/needs.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Failed, runCommand } from "../tools/needs.ts";
 import {
   type LabHosts,
   buildOutputs,
@@ -58,12 +59,25 @@ export async function removeHosts(): Promise<void> {
   rmSync(stateFolder, { recursive: true, force: true });
 }
 
-/** Starts `hosts` from trees of files; `data` may hold `<host>.etcd.tar`, the etcd data a host starts with. */
+/** Removes one host at once, with all that it wrote; nothing on it is told to end. */
+export async function removeOneHost(host: string): Promise<void> {
+  await podman("rm", "--force", "--time", "0", "--volumes", "--ignore", containerName(host));
+  rmSync(join(stateFolder, host), { recursive: true, force: true });
+}
+
+interface HostContents {
+  /** A folder that may hold `<host>.etcd.tar`, the etcd data a host starts with. */
+  readonly data?: string;
+  /** Whether a master has the image of the pods from the start, which is the default. */
+  readonly hasPodImage?: boolean;
+}
+
+/** Starts `hosts` from trees of files. */
 export async function startHosts(
   hosts: LabHosts,
   programs: Programs,
   trees: string,
-  { shape = [], data }: { shape?: readonly Shape[]; data?: string } = {},
+  { shape = [], ...contents }: HostContents & { shape?: readonly Shape[] } = {},
 ): Promise<void> {
   const called = (host: string) => (shape.includes("short-names") && isMasterName(host) ? host : qualifiedName(host));
   for (const { name, subnet } of shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork])
@@ -73,7 +87,7 @@ export async function startHosts(
     ]);
   await Promise.all(
     Object.entries(hosts).map(([host, address]) =>
-      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host) }, programs, trees, data),
+      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host) }, programs, trees, contents),
     ),
   );
   raiseCpuShares();
@@ -88,21 +102,28 @@ function raiseCpuShares(): void {
   if (existsSync(shares)) writeFileSync(shares, "2048");
 }
 
+/** An address keeps its MAC: with another, a new machine is out of reach until its neighbours' ARP entries expire. */
+function attachment(network: string, address: string): string {
+  const bytes = address.split(".").map((part) => Number(part).toString(16).padStart(2, "0"));
+  return `${network}:ip=${address},mac=02:00:${bytes.join(":")}`;
+}
+
 async function startHost(
   { host, address, ssh, called }: Readonly<Record<"host" | "address" | "ssh" | "called", string>>,
   programs: Programs,
   trees: string,
-  data: string | undefined,
+  { data, hasPodImage = true }: HostContents,
 ): Promise<void> {
   const volumes = await programVolumes(host, programs);
   if (isMasterName(host)) {
     const containerd = join(stateFolder, host, "containerd");
-    mkdirSync(join(stateFolder, host), { recursive: true });
-    cpSync(join(buildOutputs.podImage, "containerd"), containerd, {
-      recursive: true,
-      preserveTimestamps: true,
-      verbatimSymlinks: true,
-    });
+    mkdirSync(containerd, { recursive: true });
+    if (hasPodImage)
+      cpSync(join(buildOutputs.podImage, "containerd"), containerd, {
+        recursive: true,
+        preserveTimestamps: true,
+        verbatimSymlinks: true,
+      });
     volumes.push("--privileged", "--cgroupns=private", "--pids-limit=-1");
     volumes.push("-v", `${containerd}:/var/lib/containerd`, "-v", `${buildOutputs.podImage}:/opt/img:ro`);
   } else {
@@ -117,8 +138,8 @@ async function startHost(
     "--hostname",
     called,
     "--network",
-    `${labNetwork.name}:ip=${address}`,
-    ...(ssh === address ? [] : ["--network", `${sshNetwork.name}:ip=${ssh}`]),
+    attachment(labNetwork.name, address),
+    ...(ssh === address ? [] : ["--network", attachment(sshNetwork.name, ssh)]),
     "--no-hosts",
     "--ulimit",
     "nofile=1024:4096",
@@ -158,3 +179,36 @@ export const saveEtcd = (host: string, folder: string): Promise<string> =>
 
 export const hostExists = async (host: string): Promise<boolean> =>
   (await runCommand("bash", ["-c", `podman ps --quiet --filter name=^${containerName(host)}$`])).trim() !== "";
+
+/** Runs a script of bash in a host, without SSH; `words` are its `$1`, `$2`, … */
+export const runInHost = (host: string, script: string, ...words: string[]): Promise<string> =>
+  podman("exec", containerName(host), "bash", "-ec", script, "lab", ...words);
+
+/** Asks until it is so; a command that fails meanwhile counts as "not yet". @throws Failed after four minutes */
+export async function untilLabHas(what: string, isSo: () => Promise<boolean>): Promise<void> {
+  const seconds = 240;
+  const end = Date.now() + seconds * 1000;
+  for (;;) {
+    let failure = "";
+    try {
+      if (await isSo()) return;
+    } catch (error) {
+      if (!(error instanceof Failed)) throw error;
+      failure = ` ${error.message}`;
+    }
+    if (Date.now() > end) throw new Failed(`${what}: not so after ${seconds} s.${failure}`);
+    await sleep(500);
+  }
+}
+
+/** Waits until every load balancer that has a server for the master reports it in this state. */
+export function untilBalancersSee(host: string, state: "UP" | "DOWN"): Promise<void> {
+  const script = `name=$(awk -v at="$1:" '$1 == "server" && index($3, at) == 1 { print $2 }' /etc/haproxy/haproxy.cfg)
+    [ -n "$name" ] || exit 0
+    echo "show stat" | socat - /var/lib/haproxy/stats | cut -d, -f2,18 | grep -qFx "$name,$2"`;
+  const balancers = Object.keys(everyHost).filter((name) => name.startsWith("lb-"));
+  return untilLabHas(`the load balancers have ${host} ${state}`, async () => {
+    for (const balancer of balancers) await runInHost(balancer, script, everyHost[host] ?? "", state);
+    return true;
+  });
+}

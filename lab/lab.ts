@@ -1,10 +1,10 @@
 /**
  * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS]
- * | down | reset | etcdctl32 | status | ssh <host> [command…] | env`
+ * | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | status | ssh <host> [command…] | env`
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { delimiter, join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { parseArgs } from "node:util";
 import { engine, hasEngine } from "../tools/engine.ts";
 import { Failed } from "../tools/needs.ts";
@@ -12,27 +12,25 @@ import { main, showProgress, withProgress } from "../tools/say.ts";
 import { buildLab } from "./build.ts";
 import { type LabHosts, labHosts, domain, everyHost, isMasterName, sshAddress, workFolder } from "./cluster.ts";
 import { oldEtcd } from "./etcd32.ts";
-import { type LabKind, makeFirstState, firstStateFolder } from "./golden.ts";
+import { makeFirstState, firstStateFolder } from "./golden.ts";
 import { isHealthy, lookAtLab, waitHealthy } from "./health.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
+import { loseMachine, newMachineFor } from "./new-machine.ts";
 import { takeLab, useLab } from "./one-user.ts";
-import { type EtcdVersion, type Programs, etcdVersions, programsIn, versionsScript } from "./programs.ts";
-import { type Shape, labShapes, shapesIn } from "./shapes.ts";
-import { stackFiles, writeStack } from "./stack.ts";
+import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
+import { scaleUpMaster } from "./scale-up.ts";
+import { labShapes, shapesIn } from "./shapes.ts";
+import {
+  type LabOptions,
+  labHostsSoFar,
+  labKindOf,
+  saveLabOptions,
+  savedOptions,
+  stackFiles,
+  writeStack,
+} from "./stack.ts";
 
-export interface LabOptions {
-  /** 3 to 7 masters. */
-  masters: number;
-  /** Seconds that an ending API has for what it was asked; 3.11 gives none, which is the default. */
-  grace?: number;
-  /** Default: 3.2.32, as OpenShift 3.11 has it. */
-  etcd?: EtcdVersion;
-  /** How it differs from a stock cluster. */
-  shape?: readonly Shape[];
-  /** A folder with programs that run in place of the lab's own. */
-  programs?: string;
-}
-const optionsFile = join(workFolder, "lab.json");
+export { type LabOptions, savedOptions };
 
 /**
  * Builds what is missing and starts the lab in its first state, replacing whatever an earlier run left.
@@ -45,31 +43,19 @@ export async function startLab(options: Omit<LabOptions, "etcd"> & { etcd?: Etcd
   return resetLab({ ...options, etcd });
 }
 
-/** @throws Failed when the folder of programs is none */
-function programsOf({ etcd = "3.2.32", programs }: LabOptions): Programs {
-  if (programs === undefined) return { etcd };
-  programsIn(programs);
-  return { etcd, folder: resolve(programs) };
-}
-
-const kindOf = (options: LabOptions): LabKind => {
-  const { grace = 0, shape = [] } = options;
-  return { grace, shape, programs: programsOf(options) };
-};
-
 /**
  * Makes the first state of such a lab, which `reset` then finds; no host runs afterwards. Everything must have been
  * built.
  */
 export async function prepareLab(options: LabOptions): Promise<void> {
-  const [hosts, kind] = [labHosts(options.masters, options.shape), kindOf(options)];
+  const [hosts, kind] = [labHosts(options.masters, options.shape), labKindOf(options)];
   if (!existsSync(firstStateFolder(hosts, kind))) await useLab(() => makeFirstState(hosts, kind));
 }
 
 /** Brings back the first state: hosts, data and stack. Everything must have been built. */
 export async function resetLab(options: LabOptions = savedOptions()): Promise<LabHosts> {
   await takeLab();
-  const kind = kindOf(options);
+  const kind = labKindOf(options);
   const { programs, shape } = kind;
   const hosts = labHosts(options.masters, shape);
   const folder = await makeFirstState(hosts, kind);
@@ -77,7 +63,7 @@ export async function resetLab(options: LabOptions = savedOptions()): Promise<La
     await removeHosts();
     await startHosts(hosts, programs, join(folder, "trees"), { shape, data: join(folder, "etcd") });
     writeStack(hosts, shape);
-    writeFileSync(optionsFile, JSON.stringify(options));
+    saveLabOptions(options);
     await waitHealthy(hosts, shape);
   });
   return hosts;
@@ -86,12 +72,6 @@ export async function resetLab(options: LabOptions = savedOptions()): Promise<La
 export async function removeLab(): Promise<void> {
   await takeLab();
   await withProgress("lab: removing its hosts", removeHosts);
-}
-
-/** What the running lab was started with. */
-export function savedOptions(): LabOptions {
-  if (!existsSync(optionsFile)) return { masters: 4 };
-  return JSON.parse(readFileSync(optionsFile, "utf8")) as LabOptions;
 }
 
 /** The environment in which `pulumi -s lab …` works. */
@@ -121,8 +101,8 @@ function etcdVersion(text: string): EtcdVersion {
 }
 
 async function showStatus(): Promise<number> {
-  const { masters, shape = [], etcd = "3.2.32" } = savedOptions();
-  const hosts = labHosts(masters, shape);
+  const { shape = [], etcd = "3.2.32" } = savedOptions();
+  const hosts = labHostsSoFar();
   for (const [host, address] of Object.entries(hosts)) {
     const runs = await hostExists(host);
     console.log(`${host}.${domain}\t${address}\t${runs ? "running" : "not running"}`);
@@ -156,8 +136,9 @@ async function labCommand(): Promise<number> {
   const [verb, ...rest] = process.argv.slice(2);
   if (verb === "ssh")
     return spawnSync("ssh", sshWords(rest[0] ?? "", rest.slice(1)), { stdio: "inherit" }).status ?? 255;
-  const { values } = parseArgs({
+  const { values, positionals } = parseArgs({
     args: rest,
+    allowPositionals: verb === "lose" || verb === "new-machine",
     options: {
       masters: { type: "string", default: "4" },
       grace: { type: "string", default: "0" },
@@ -166,6 +147,7 @@ async function labCommand(): Promise<number> {
       programs: { type: "string" },
     },
   });
+  const master = positionals.join(" ");
   switch (verb ?? "") {
     case "up":
       await startLab({
@@ -189,9 +171,28 @@ async function labCommand(): Promise<number> {
       if (savedOptions().etcd !== "3.4") showProgress("every master has the etcdctl of OpenShift 3.11 already");
       else
         await withProgress("etcdctl 3.2.32, which OpenShift 3.11 has, on every master", () =>
-          giveEtcdctl32(Object.keys(labHosts(savedOptions().masters)).filter(isMasterName)),
+          giveEtcdctl32(Object.keys(labHostsSoFar()).filter(isMasterName)),
         );
       return 0;
+    case "lose":
+      await takeLab();
+      await withProgress(`${master} loses its machine`, () => loseMachine(master));
+      return 0;
+    case "new-machine": {
+      await takeLab();
+      const { machineId, trustHostKey } = await withProgress(`a new machine for ${master}`, () =>
+        newMachineFor(master),
+      );
+      trustHostKey();
+      showProgress(`its machine id is ${machineId}; ${stackFiles.knownHosts} has its new host key`);
+      return 0;
+    }
+    case "scale-up": {
+      await takeLab();
+      const added = await withProgress("one more master", scaleUpMaster);
+      showProgress(`${added}.${domain} is a master; neither the load balancers nor the stack know it`);
+      return 0;
+    }
     case "status":
       return showStatus();
     case "env":
@@ -200,7 +201,7 @@ async function labCommand(): Promise<number> {
       return 0;
     default:
       throw new Failed(
-        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | status | ssh <host> [command…] | env`,
+        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | status | ssh <host> [command…] | env`,
       );
   }
 }

@@ -1,8 +1,19 @@
 /**
  * The stack `lab`: its configuration, key, known_hosts, inventory and state, in a git-ignored folder of the checkout.
  */
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join, resolve } from "node:path";
+import type { LabKind } from "./golden.ts";
+import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
 import {
   type LabHosts,
@@ -11,6 +22,7 @@ import {
   everyHost,
   isMasterName,
   etcdHostsIn,
+  labHosts,
   qualifiedName,
   sshAddress,
   workFolder,
@@ -25,6 +37,50 @@ export const stackFiles = {
   archive: join(workFolder, "backups"),
   state: join(workFolder, "state"),
 } as const;
+
+export interface LabOptions {
+  /** 3 to 7 masters. */
+  masters: number;
+  /** Seconds that an ending API has for what it was asked; 3.11 gives none, which is the default. */
+  grace?: number;
+  /** Default: 3.2.32, as OpenShift 3.11 has it. */
+  etcd?: EtcdVersion;
+  /** How it differs from a stock cluster. */
+  shape?: readonly Shape[];
+  /** A folder with programs that run in place of the lab's own. */
+  programs?: string;
+}
+const optionsFile = join(workFolder, "lab.json");
+const mastersFile = join(workFolder, "masters-so-far");
+
+/** What the running lab was started with. */
+export function savedOptions(): LabOptions {
+  if (!existsSync(optionsFile)) return { masters: 4 };
+  return JSON.parse(readFileSync(optionsFile, "utf8")) as LabOptions;
+}
+
+export const saveLabOptions = (options: LabOptions): void => writeFileSync(optionsFile, JSON.stringify(options));
+
+/** @throws Failed when the folder of programs is none */
+function programsOf({ etcd = "3.2.32", programs }: LabOptions): Programs {
+  if (programs === undefined) return { etcd };
+  programsIn(programs);
+  return { etcd, folder: resolve(programs) };
+}
+
+export const labKindOf = (options: LabOptions): LabKind => {
+  const { grace = 0, shape = [] } = options;
+  return { grace, shape, programs: programsOf(options) };
+};
+
+/** The hosts that the lab was started with, and the masters added since; lost and retired ones too. */
+export function labHostsSoFar(): LabHosts {
+  const { masters, shape } = savedOptions();
+  return labHosts(existsSync(mastersFile) ? Number(readFileSync(mastersFile, "utf8")) : masters, shape);
+}
+
+/** Notes how many masters the lab has had, until it is reset. */
+export const saveMastersSoFar = (masters: number): void => writeFileSync(mastersFile, String(masters));
 
 /** Writes the stack anew, as it is before the first `pulumi up`: what an earlier run left is gone. */
 export function writeStack(hosts: LabHosts, shape: readonly Shape[] = []): void {
@@ -45,11 +101,14 @@ export function writeStack(hosts: LabHosts, shape: readonly Shape[] = []): void 
 
 export const knownHostsText = (hosts: LabHosts): string =>
   Object.entries(hosts)
-    .map(([host, address]) => {
-      const [type, key] = readFileSync(join(buildOutputs.pki, `hostkey-${host}.pub`), "utf8").split(" ");
-      return `${qualifiedName(host)},${host},${address} ${type ?? ""} ${key ?? ""}\n`;
-    })
+    .map(([host, address]) => knownHostLine(host, address, join(buildOutputs.pki, `hostkey-${host}.pub`)))
     .join("");
+
+/** A host's line of known_hosts, for the public key in `keyFile`. */
+export function knownHostLine(host: string, address: string, keyFile: string): string {
+  const [type, key] = readFileSync(keyFile, "utf8").split(" ");
+  return `${qualifiedName(host)},${host},${address} ${type ?? ""} ${key ?? ""}\n`;
+}
 
 const hostNamesWhere = (hosts: LabHosts, wanted: (host: string) => boolean): string[] =>
   Object.keys(hosts).filter(wanted);

@@ -1,0 +1,133 @@
+/** A master's machine is lost, and a freshly installed one takes its name and address. */
+import { randomBytes } from "node:crypto";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Failed, runCommand } from "../tools/needs.ts";
+import { isMasterName, qualifiedName, sshAddress, stateFolder } from "./cluster.ts";
+import { askKubectl } from "./health.ts";
+import { removeOneHost, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
+import { labApiPort } from "./shapes.ts";
+import { knownHostLine, labHostsSoFar, labKindOf, savedOptions, stackFiles } from "./stack.ts";
+
+export interface FreshLabMachine {
+  readonly machineId: string;
+  /** Puts its host key into the lab's known_hosts, in place of the old machine's. */
+  readonly trustHostKey: () => void;
+}
+
+/** What only openshift-ansible makes. */
+const absentPaths = [
+  "etc/origin",
+  "etc/etcd",
+  "root/.kube",
+  "etc/profile.d/etcdctl.sh",
+  "usr/local/bin/master-restart",
+  "usr/local/bin/master-exec",
+  "etc/systemd/system/origin-node.service",
+  "etc/systemd/system/multi-user.target.wants/origin-node.service",
+  "etc/systemd/system/multi-user.target.wants/flanneld.service",
+  "etc/systemd/system/docker.service.requires",
+];
+/** What packages make and openshift-ansible fills. */
+const emptyFolders = ["etc/cni/net.d", "etc/dnsmasq.d", "etc/pki/ca-trust/source/anchors"];
+
+const packagedFlanneld = `# Flanneld configuration options
+
+# etcd url location.  Point this to the server where etcd runs
+FLANNEL_ETCD_ENDPOINTS="http://127.0.0.1:2379"
+
+# etcd config key.  This is the configuration key that flannel queries
+# For address range assignment
+FLANNEL_ETCD_PREFIX="/atomic.io/network"
+
+# Any additional options that you want to pass
+#FLANNEL_OPTIONS=""
+`;
+
+const dockerStandIn = `#!/bin/sh
+# The lab's docker: tells whether an image is there, and pulls the only one that the lab has.
+case "$#:$1:$2" in
+  3:inspect:--type=image)
+    ctr -n k8s.io images ls -q | grep -qFx -- "$3" || { echo "Error: No such image: $3" >&2; exit 1; } ;;
+  2:pull:localhost/lab/pod:v1) exec ctr -n k8s.io images import /opt/img/pod.tar ;;
+  2:pull:*) echo "Error: image $2 not found" >&2; exit 1 ;;
+  *) echo "docker (lab): only 'inspect --type=image IMAGE' and 'pull IMAGE' are here, got: $*" >&2; exit 1 ;;
+esac
+`;
+
+/** @throws Failed when the lab has no such master */
+function addressOfMaster(host: string): string {
+  const hosts = labHostsSoFar();
+  const address = hosts[host];
+  if (address !== undefined && isMasterName(host)) return address;
+  throw new Failed(
+    `There is no master '${host}' in the lab; it has ${Object.keys(hosts).filter(isMasterName).join(", ")}.`,
+  );
+}
+
+/** The master loses power for good. Returns when the load balancers have it DOWN and its Node is not ready. */
+export async function loseMachine(host: string): Promise<void> {
+  addressOfMaster(host);
+  const { shape = [] } = savedOptions();
+  const node = shape.includes("short-names") ? host : qualifiedName(host);
+  const others = Object.entries(labHostsSoFar()).filter(([name]) => isMasterName(name) && name !== host);
+  const readiness = 'jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Ready")].status} {end}';
+  await removeOneHost(host);
+  await untilBalancersSee(host, "DOWN");
+  await untilLabHas(`the Node ${node} is not ready`, async () => {
+    for (const [, address] of others) {
+      const nodes = await askKubectl(["get", "nodes", "-o", readiness], labApiPort(shape), address);
+      if (nodes !== "") return !nodes.split(" ").includes(`${node}=True`);
+    }
+    return false;
+  });
+}
+
+/** Makes of a master's tree that of a machine with the packages alone. */
+function keepOnlyPackages(tree: string): void {
+  for (const path of [...absentPaths, ...emptyFolders]) rmSync(join(tree, path), { recursive: true, force: true });
+  for (const path of emptyFolders) mkdirSync(join(tree, path));
+  writeFileSync(join(tree, "etc/sysconfig/flanneld"), packagedFlanneld);
+  writeFileSync(join(tree, "usr/local/bin/docker"), dockerStandIn, { mode: 0o755 });
+  // the node service would import the image by itself, and so hide that nobody pulled it
+  const beforeNode = join(tree, "usr/local/sbin/lab-node-pre");
+  writeFileSync(beforeNode, readFileSync(beforeNode, "utf8").replace(/^.* images import .*\n/m, ""));
+}
+
+/**
+ * Replaces the master's machine, lost or not, by one that has the packages and nothing that openshift-ansible writes.
+ * Returns when SSH and containerd answer.
+ */
+export async function newMachineFor(host: string): Promise<FreshLabMachine> {
+  const address = addressOfMaster(host);
+  const kind = labKindOf(savedOptions());
+  await removeOneHost(host);
+  const trees = join(stateFolder, host, "trees");
+  await writeTrees(trees, labHostsSoFar(), kind);
+  const tree = join(trees, host);
+  keepOnlyPackages(tree);
+  const machineId = randomBytes(16).toString("hex");
+  writeFileSync(join(tree, "etc/machine-id"), `${machineId}\n`);
+  const key = join(tree, "etc/ssh/ssh_host_ed25519_key");
+  rmSync(key);
+  await runCommand("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-C", `root@${host}`, "-f", key]);
+  const line = knownHostLine(host, address, `${key}.pub`);
+
+  await startHosts({ [host]: address }, kind.programs, trees, { shape: kind.shape, hasPodImage: false });
+  const ownKnownHosts = join(stateFolder, host, "known_hosts");
+  writeFileSync(ownKnownHosts, line);
+  const settings = [`UserKnownHostsFile=${ownKnownHosts}`, `HostKeyAlias=${host}`, "BatchMode=yes", "ConnectTimeout=3"];
+  const logIn = ["-i", stackFiles.key, ...settings.flatMap((setting) => ["-o", setting])];
+  await untilLabHas(`SSH and containerd answer on ${host}`, async () => {
+    await runInHost(host, "ctr version");
+    await runCommand("ssh", [...logIn, `root@${sshAddress(address, kind.shape)}`, "true"]);
+    return true;
+  });
+
+  const trustHostKey = (): void => {
+    const lines = readFileSync(stackFiles.knownHosts, "utf8").split(/^/m);
+    const others = lines.filter((known) => !known.startsWith(`${qualifiedName(host)},`));
+    writeFileSync(stackFiles.knownHosts, [...others, line].join(""));
+  };
+  return { machineId, trustHostKey };
+}

@@ -1,0 +1,186 @@
+/** One more master, as openshift-ansible's scale-up of masters (without `[lb]`) and then that of etcd leave it. */
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Failed } from "../tools/needs.ts";
+import { type LabHosts, everyHost, isMasterName, labHosts, qualifiedName, stateFolder } from "./cluster.ts";
+import { hostExists, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
+import { knownHostsText, labHostsSoFar, labKindOf, saveMastersSoFar, savedOptions, stackFiles } from "./stack.ts";
+
+interface Member {
+  readonly name: string;
+  readonly peerUrl: string;
+}
+
+const masterConfig = "/etc/origin/master/master-config.yaml";
+const addressOf = (host: string): string => everyHost[host] ?? "";
+const clientUrl = (name: string): string => `https://${name}:2379`;
+
+const etcdctlOn = (host: string, ...words: string[]): Promise<string> =>
+  runInHost(
+    host,
+    'ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key "$@"',
+    `--endpoints=${clientUrl(addressOf(host))}`,
+    ...words,
+  );
+const ocOn = (host: string, ...words: string[]): Promise<string> =>
+  runInHost(host, 'KUBECONFIG=/etc/origin/master/admin.kubeconfig oc --request-timeout=5s "$@"', ...words);
+
+async function hostsWhere(hosts: readonly string[], isSo: (host: string) => Promise<boolean>): Promise<string[]> {
+  const answers = await Promise.all(hosts.map(isSo));
+  return hosts.filter((_, place) => answers[place]);
+}
+
+const hasManifest = async (host: string, name: string): Promise<boolean> =>
+  (await runInHost(host, '[ ! -e "/etc/origin/node/pods/$1.yaml" ] || echo yes', name)).includes("yes");
+
+async function membersSeenBy(host: string): Promise<Member[]> {
+  const lines = (await etcdctlOn(host, "member", "list")).trim().split("\n");
+  return lines
+    .map((line) => line.split(", "))
+    .map(([, , name = "", peerUrl = ""]) => ({ name, peerUrl }))
+    .toSorted((left, right) => left.name.localeCompare(right.name));
+}
+
+const editFile = (path: string, change: (text: string) => string): void =>
+  writeFileSync(path, change(readFileSync(path, "utf8")));
+
+/** A master-config.yaml with this masterCount, and with what `change` makes of its etcdClientInfo.urls. */
+function scaledConfig(text: string, masterCount: number, change: (urls: string[]) => string[]): string {
+  const list = /^(etcdClientInfo:\n(?: .*\n)*? +urls:\n)((?:( +- ).*\n)+)/m;
+  if (!list.test(text)) throw new Failed(`${masterConfig} has no list etcdClientInfo.urls.`);
+  return text
+    .replace(list, (_all, head: string, items: string, dash: string) => {
+      const urls = items
+        .trimEnd()
+        .split("\n")
+        .map((item) => item.slice(dash.length));
+      return (
+        head +
+        change(urls)
+          .map((url) => `${dash}${url}\n`)
+          .join("")
+      );
+    })
+    .replace(/^( +masterCount:).*/m, `$1 ${masterCount}`);
+}
+
+/** The inventory with `line` after the last host of a group. */
+function withHostLine(inventory: string, group: string, line: string): string {
+  const lines = inventory.split("\n");
+  const start = lines.indexOf(`[${group}]`);
+  if (start < 0) throw new Failed(`${stackFiles.inventory} has no group [${group}].`);
+  const next = lines.findIndex((text, place) => place > start && text.startsWith("["));
+  const last = lines.slice(0, next < 0 ? undefined : next).findLastIndex((text) => /^[^#;\s]/.test(text));
+  return lines.toSpliced(last + 1, 0, line).join("\n");
+}
+
+/** Fits the new host's tree to a cluster that runs already, with these members. */
+function fitTree(tree: string, members: readonly Member[], own: Member, masterCount: number): void {
+  const all = [...members, own];
+  const cluster = all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+  editFile(join(tree, "etc/etcd/etcd.conf"), (text) =>
+    text
+      .replace(/^(ETCD_INITIAL_CLUSTER=).*/m, `$1${cluster}`)
+      .replace(/^(ETCD_INITIAL_CLUSTER_STATE=).*/m, "$1existing"),
+  );
+  // flannel is set up with the node, before the host has a member
+  editFile(join(tree, "etc/sysconfig/flanneld"), (text) =>
+    text.replace(/^(FLANNEL_ETCD_ENDPOINTS=).*/m, `$1${members.map(({ name }) => clientUrl(name)).join()}`),
+  );
+  editFile(join(tree, masterConfig), (text) =>
+    scaledConfig(text, masterCount, () => all.map(({ name }) => clientUrl(name))),
+  );
+}
+
+/** etcd refuses a new member until the others have been connected for some seconds. */
+const addMember = (through: string, { name, peerUrl }: Member): Promise<void> =>
+  untilLabHas(`etcd has a member for ${name}`, async () => {
+    if (!(await membersSeenBy(through)).some((member) => member.peerUrl === peerUrl))
+      await etcdctlOn(through, "member", "add", name, `--peer-urls=${peerUrl}`);
+    return true;
+  });
+
+const untilApiIsReady = (host: string): Promise<void> =>
+  untilLabHas(`the API of ${host} is ready`, async () => {
+    const url = `https://${addressOf(host)}:8443/healthz/ready`;
+    return (await runInHost(host, 'curl -sk --max-time 3 "$1"', url)).trim() === "ok";
+  });
+
+/** Restarts the API more than a second after its configuration was written, so that whole seconds tell the order. */
+async function restartApi(host: string): Promise<void> {
+  await runInHost(host, 'until [ "$(date +%s)" -ge $(($(stat -c %Y "$1") + 2)) ]; do sleep 0.2; done', masterConfig);
+  // a master on a new machine need not have the script
+  await runInHost(host, readFileSync(join(import.meta.dirname, "files/master-restart"), "utf8"), "api");
+  await untilApiIsReady(host);
+  await untilBalancersSee(host, "UP");
+}
+
+async function untilClusterHas(added: string, masters: readonly string[]): Promise<void> {
+  await untilLabHas(`the Node of ${added} is ready`, async () => {
+    const ready = 'jsonpath={.status.conditions[?(@.type=="Ready")].status}';
+    return (await ocOn(added, "get", "node", qualifiedName(added), "-o", ready)).trim() === "True";
+  });
+  await untilLabHas("the Endpoints `kubernetes` have every master", async () => {
+    const addresses = "jsonpath={.subsets[*].addresses[*].ip}";
+    const listed = (await ocOn(added, "-n", "default", "get", "endpoints", "kubernetes", "-o", addresses)).split(/\s+/);
+    return masters.every((host) => listed.includes(addressOf(host)));
+  });
+}
+
+/** What the administrator's own files need of a new master: its host key, and its lines in the inventory. */
+function introduceMaster(host: string): void {
+  const name = qualifiedName(host);
+  appendFileSync(stackFiles.knownHosts, knownHostsText({ [host]: addressOf(host) }));
+  const lines = { masters: name, etcd: name, nodes: `${name} openshift_node_group_name='node-config-master'` };
+  for (const [group, line] of Object.entries(lines))
+    editFile(stackFiles.inventory, (text) => withHostLine(text, group, line));
+}
+
+/**
+ * Adds the next master to the running lab, with a member of etcd; load balancers and stacks are not told.
+ * @returns its short name
+ * @throws Failed when the lab has a shape, has had seven masters, or does not run
+ */
+export async function scaleUpMaster(): Promise<string> {
+  const kind = labKindOf(savedOptions());
+  if (kind.shape.length > 0) throw new Failed(`Only the stock shape can be scaled up, not ${kind.shape.join()}.`);
+  const before = Object.keys(labHostsSoFar());
+  const count = before.filter(isMasterName).length;
+  const added = `master-${count}`;
+  if (!(added in everyHost)) throw new Failed(`The lab has had ${count} masters, and has no address for another.`);
+  const running = await hostsWhere(before, hostExists);
+  const masters = await hostsWhere(running.filter(isMasterName), (host) => hasManifest(host, "apiserver"));
+  const [through] = await hostsWhere(masters, (host) => hasManifest(host, "etcd"));
+  if (through === undefined) throw new Failed("No master of the lab runs etcd: run `npm run lab -- reset`.");
+  const members = await membersSeenBy(through);
+  const gone = members.find(({ name }) => !masters.map(qualifiedName).includes(name));
+  if (gone !== undefined) throw new Failed(`etcd takes no new member while the one at ${gone.peerUrl} is away.`);
+
+  const [name, address] = [qualifiedName(added), addressOf(added)];
+  const own: Member = { name, peerUrl: `https://${address}:2380` };
+  const masterCount = masters.length + 1;
+  const hosts: LabHosts = Object.fromEntries(
+    Object.entries(labHosts(count + 1)).filter(([host]) => !isMasterName(host) || [...masters, added].includes(host)),
+  );
+  const trees = join(stateFolder, added, "trees");
+  await writeTrees(trees, hosts, kind);
+  fitTree(join(trees, added), members, own, masterCount);
+  // appended, since static pods have this very file mounted
+  await Promise.all(running.map((host) => runInHost(host, 'echo "$1" >>/etc/hosts', `${address} ${name} ${added}`)));
+  writeFileSync(join(trees, added, "etc/hosts"), await runInHost(through, "cat /etc/hosts"));
+  saveMastersSoFar(count + 1);
+  introduceMaster(added);
+
+  await addMember(through, own);
+  await startHosts({ [added]: address }, kind.programs, trees);
+  await untilLabHas(`the member of ${added} is healthy`, () => etcdctlOn(added, "endpoint", "health").then(() => true));
+  await untilApiIsReady(added);
+  for (const host of masters) {
+    const text = await runInHost(host, 'cat "$1"', masterConfig);
+    const scaled = scaledConfig(text, masterCount, (urls) => [...urls, clientUrl(name)]);
+    await runInHost(host, 'printf %s "$2" >"$1"', masterConfig, scaled);
+  }
+  for (const host of masters) await restartApi(host);
+  await untilClusterHas(added, [...masters, added]);
+  return added;
+}

@@ -10,6 +10,8 @@ import { snapshotScript, v2BackupScript } from "../providers/etcd-snapshot/snaps
 import { restartAloneScript } from "../providers/flannel-network/restart-script.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
 import { keptTextsProbe } from "../providers/master-return/look.ts";
+import { knockScript } from "../providers/master-return/new-machine/apply.ts";
+import { machineProbe } from "../providers/master-return/new-machine/needs.ts";
 import { budgetProbe } from "../providers/node-drain/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/node-drain/drain-script.ts";
 import { volumeProbe } from "../providers/node-drain/stored-volumes.ts";
@@ -30,7 +32,7 @@ import { masterProbe, nodeProbe } from "../providers/openshift/master/probe.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
 import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { clearUpScript, lookScript, putBackScript } from "../providers/restore/script.ts";
+import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/restore/script.ts";
 import { credentialTable } from "../providers/retirement-report/credential-table.ts";
 import { destroyFilesScript, hashedFilesScript } from "../providers/retirement-report/destroy-script.ts";
 import { credentialsScript } from "../providers/retirement-report/find-credentials.ts";
@@ -89,6 +91,9 @@ export const hostScripts = (): Record<string, string> => ({
   variableFilesProbe: `beside=/etc/ansible${variableFilesProbe}`,
   inventoryProbe: inventoryProbe(file.path, sampleHost),
   journalScript: journalScript(["a line"], "mark"),
+  knockScript: knockScript("192.168.55.21", [8443, 2380]),
+  linksScript: linksScript(""),
+  machineProbe: machineProbe(["localhost/lab/pod:v1"]),
   keptProbe: keptProbe(["/etc/haproxy/haproxy.cfg"]),
   keptTextsProbe: keptTextsProbe(["/etc/haproxy/haproxy.cfg"], "master-3"),
   lastWordsScript,

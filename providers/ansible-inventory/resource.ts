@@ -18,7 +18,7 @@ export const ansibleInventory = {
   outputs: ["inventory"],
   list: "masters",
   also: ["path"],
-  asks: ["ansible", "git"],
+  asks: ["ansible", "git", "forReturn"],
   // removals come first; a missing master is put back by a separate edit
   plan: (world, change) => {
     const steps = planInventory(world, change);

@@ -3,6 +3,7 @@
  * print. `prepareScript` counts, lists the packages and announces a size; `streamScript` runs tar once, for the host's
  * own copy and for standard output at the same time.
  */
+import { nodeServiceUnits } from "../openshift/host/paths.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { BackupEnding, BackupPlace } from "./names.ts";
@@ -17,6 +18,19 @@ export interface ArchiveContent {
   readonly packages: boolean;
 }
 
+/** What openshift-ansible writes beside the vendor's list, and a new machine needs to become the master. */
+export const installedPaths: readonly string[] = [
+  ...["master-restart", "master-exec", "master-logs", "openshift-node"].map((name) => `/usr/local/bin/${name}`),
+  ...nodeServiceUnits.flatMap((unit) => [".service", ".service.d"].map((end) => `/etc/systemd/system/${unit}${end}`)),
+  "/etc/systemd/system/dnsmasq.service.d",
+  "/etc/NetworkManager/conf.d/99-origin.conf",
+  "/etc/NetworkManager/dispatcher.d/99-origin-dns.sh",
+  "/etc/docker/certs.d",
+  "/etc/profile.d/etcdctl.sh",
+  "/etc/sysctl.d/99-openshift.conf",
+  "/etc/tmpfiles.d/cleanup-cni.conf",
+];
+
 export const masterContent: ArchiveContent = {
   paths: [
     "/etc/origin",
@@ -26,6 +40,7 @@ export const masterContent: ArchiveContent = {
     "/etc/dnsmasq.conf",
     "/etc/dnsmasq.d",
     "/etc/pki/ca-trust/source/anchors",
+    ...installedPaths,
   ],
   noted: [
     "/etc/etcd/ca",

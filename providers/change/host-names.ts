@@ -123,7 +123,7 @@ function seenNamesOf(world: HostsAndCluster, change: Change, name: string): Seen
   return {
     node: (node && (node.called ?? node.name)) ?? before?.node ?? name,
     others: [...others, ...(node?.addresses ?? []).filter(isDistinctive)],
-    apiPort: (isReachable(facts) ? facts.apiPort : before?.apiPort) ?? usualApiPort,
+    apiPort: (isReachable(facts) && facts.files.masterConfig ? facts.apiPort : before?.apiPort) ?? usualApiPort,
   };
 }
 

@@ -29,6 +29,8 @@ const returningSchema = z.record(
     wasOut: z.boolean(),
     machine: z.string(),
     marks: nodeMarksSchema.optional(),
+    anew: z.literal(true).optional(),
+    lostMember: z.string().optional(),
   }),
 );
 

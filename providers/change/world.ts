@@ -77,9 +77,12 @@ export interface Change extends KnownHosts {
   readonly removals: readonly RemovalPlan[];
 }
 
-/** A retired master that comes back. */
+/** A master that comes back: it was retired, or has lost its machine. */
 export interface ReturningMaster extends ClusterHost {
-  /** When its retirement began, in seconds since the epoch; `0` if an earlier release kept no time. */
+  /**
+   * When its retirement began, in seconds since the epoch; `0` if an earlier release kept no time. For a master that
+   * lost its machine and was never retired, a number that none of its returns had before.
+   */
   readonly left: string;
   /** It had left etcd, or without a member the Nodes. Otherwise a half-finished retirement turns round. */
   readonly wasOut: boolean;
@@ -87,6 +90,10 @@ export interface ReturningMaster extends ClusterHost {
   readonly machine: string;
   /** Of its Node, as the retirement found it; absent if an earlier release retired it. */
   readonly marks?: NodeMarks | undefined;
+  /** Its machine was empty: its files come from an archive. */
+  readonly anew?: true | undefined;
+  /** The member whose data went with the old machine, if etcd still listed it. */
+  readonly lostMember?: string | undefined;
 }
 
 export type ReturningMasters = Readonly<Record<string, ReturningMaster>>;

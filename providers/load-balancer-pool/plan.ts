@@ -124,14 +124,14 @@ export const planBalancer =
     const isIdle = nobodyLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
     if (isIdle && !adopts) return [];
     const facts = answeredBalancer(world, change, balancer);
-    const pools = { balancer, settings, knownLines, back };
     const { config, added } = refusedAt(balancer, () => adoptedServers(facts, change));
+    const pools = { balancer, settings, knownLines, back, grown: config, added };
     if (isIdle && added.length === 0) return [];
     const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
     if (!isServing || (added.length === 0 && !(adopts && facts.unloaded))) return balanceSteps(pools, facts, change);
     return [
       ...balanceSteps({ ...pools, back: [] }, facts, { ...change, leaves: {} }),
-      ...balanceSteps(pools, balancerWith(facts, config), change),
+      ...balanceSteps({ ...pools, added: [] }, balancerWith(facts, config), change),
     ];
   };
 
@@ -141,15 +141,17 @@ interface PoolsToPlan {
   readonly knownLines: KnownLines;
   /** Masters whose lost lines come back. */
   readonly back: readonly string[];
+  /** The configuration with the adopted masters, and those of them that it has gained. */
+  readonly grown: HaproxyConfig;
+  readonly added: readonly string[];
 }
 
 /** One edit and one reload, or nothing. */
 function balanceSteps(
-  { balancer, settings, knownLines, back }: PoolsToPlan,
+  { balancer, settings, knownLines, back, grown, added }: PoolsToPlan,
   facts: BalancerFacts,
   change: Change,
 ): Step[] {
-  const { config: grown, added } = refusedAt(balancer, () => adoptedServers(facts, change));
   const { config, dropped, peers, takesOut } = refusedAt(balancer, () => withoutLeavingServers(grown, facts, change));
   const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
   const edits = editsBetween(facts, after);

@@ -1,13 +1,11 @@
 /** Puts credentials that were destroyed on a master back, from its archive on this machine. */
 import { posix } from "node:path";
-import { buffer } from "node:stream/consumers";
-import tar from "tar-stream";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { lookAtFiles, putBackFiles } from "../restore/apply.ts";
 import { compareFiles } from "../restore/compare.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type ArchivedFile, readArchivedFiles } from "./look-credentials.ts";
+import { packedInTar, readArchivedFiles } from "./look-archives.ts";
 
 /** Only on the machine that the archive is of, and never in place of a file that is there. */
 export async function restoreCredentials(context: StepContext, step: Step<"restore-credentials">): Promise<void> {
@@ -26,12 +24,4 @@ export async function restoreCredentials(context: StepContext, step: Step<"resto
     folder: posix.join(change.settings.backup.directory, step.host),
     run: `${session.date}-${session.run}`,
   });
-}
-
-function packedInTar(files: readonly ArchivedFile[]): Promise<Buffer> {
-  const pack = tar.pack();
-  for (const { entry, bytes } of files)
-    pack.entry({ name: entry.path, mode: Number.parseInt(entry.mode, 8), uid: entry.uid, gid: entry.gid }, bytes);
-  pack.finalize();
-  return buffer(pack);
 }

@@ -13,6 +13,7 @@ import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
+import { prepareFirstStart } from "./new-machine/apply.ts";
 
 /** Seconds for a kubelet to register, and for its network to come up. */
 const nodeSeconds = 300;
@@ -20,8 +21,9 @@ const nodeSeconds = 300;
 /** The start ends only once the kubelet is up: no member is added whose pod nobody would start. */
 export async function startNodeService(
   context: StepContext,
-  { host, unit }: Step<"start-node-service">,
+  { host, unit, first }: Step<"start-node-service">,
 ): Promise<void> {
+  if (first !== undefined) await prepareFirstStart(context, host, first);
   const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl start ${`${unit}.service`} 2>&1`;
   await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }

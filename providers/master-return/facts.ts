@@ -1,5 +1,6 @@
 /** What is read for masters that come back, besides the facts of every look. */
 import type { FileFacts, Unknown } from "../openshift/host/facts.ts";
+import type { MachineLacks } from "./new-machine/needs.ts";
 
 /** Credentials that were destroyed on a host, and that an archive on this machine holds. */
 export interface ArchivedCredentials {
@@ -16,9 +17,26 @@ interface KeptTexts {
   readonly texts: Readonly<Record<string, readonly string[]>>;
 }
 
+/** The archive from which an empty machine gets a master's files. */
+export interface MasterArchive {
+  readonly archive: string;
+  /** ISO, UTC. */
+  readonly takenAt: string;
+  /** What is put back, absolute: files, and folders with all that is in them. */
+  readonly paths: readonly string[];
+  /** Why newer archives are not taken. */
+  readonly passedOver: readonly string[];
+  readonly lacks: MachineLacks;
+}
+
 export interface ReturnFacts {
   /** By host. */
   readonly kept: Readonly<Record<string, KeptTexts | Unknown>>;
   /** Only for masters that lack some; `unknown` says why they cannot be had. */
   readonly credentials: Readonly<Record<string, ArchivedCredentials | Unknown>>;
+  /**
+   * Only for masters whose files are still to come from an archive; `unknown` says why none will do. Where one will,
+   * the host's facts in this world are those that it has afterwards.
+   */
+  readonly archives?: Readonly<Record<string, MasterArchive | Unknown>>;
 }

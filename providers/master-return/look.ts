@@ -1,4 +1,4 @@
-/** Reads the copies that retirements kept beside the files they edited, and which credentials are missing. */
+/** Reads the copies that retirements kept beside the files they edited, and what a master that comes back lacks. */
 import type { LookAccess } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys, mapValues } from "../collections.ts";
@@ -7,6 +7,7 @@ import { answerPartsInOrder, largestFile, scriptInParts } from "../openshift/hos
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { addressesOf, withRole } from "../openshift/host/roles.ts";
+import type { MasterFacts } from "../openshift/master/facts.ts";
 import { askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { hostPatterns } from "../retirement-report/leftovers/words.ts";
@@ -14,24 +15,41 @@ import { haproxiesIn } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import type { ReturnFacts } from "./facts.ts";
 import { lookAtCredentials } from "./look-credentials.ts";
+import { hasApiManifest, isEmptyMachine } from "./new-machine/files.ts";
+import { lookAtNewMachine } from "./new-machine/look.ts";
 import { isNodeRestored } from "./plan-host.ts";
 
 /** Different copies of one file that are read, and hosts that are asked at the same time. */
 const [mostCopies, askedAtOnce] = [8, 20];
 
-/** The part `forReturn` of the world. Never throws. */
+/** The part `forReturn` of the world, and the facts that empty machines will have. Never throws. */
 export async function lookForReturn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const { returns } = change;
   if (returns === undefined) return {};
+  const isDue = (name: string): boolean => !isNodeRestored(name, world, change);
+  const empty = mapValues(returns, ({ address, anew }, name) => {
+    const facts = ifReachable<MasterFacts>(world.hosts[name]);
+    if (facts === undefined) return undefined;
+    const isHalfFilled = anew === true && isDue(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
+    return isEmptyMachine(facts) || isHalfFilled ? { host: session.host(name, address), facts } : undefined;
+  });
   const out = filterKeys(
     returns,
-    (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && !isNodeRestored(name, world, change),
+    (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
   );
-  const [kept, credentials] = await Promise.all([
+  const [kept, credentials, machines] = await Promise.all([
     lookAtKeptTexts(session, world, change),
     awaitValues(out, (master, name) => lookAtCredentials(session, name, master)),
+    awaitValues(empty, ({ host, facts }) => lookAtNewMachine(session, host, facts)),
   ]);
-  return { forReturn: { kept, credentials: mapValues(credentials, (missing) => missing) } };
+  return {
+    hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
+    forReturn: {
+      kept,
+      credentials: mapValues(credentials, (missing) => missing),
+      archives: mapValues(machines, ({ archive }) => archive),
+    },
+  };
 }
 
 async function lookAtKeptTexts(session: LookAccess, world: World, change: Change): Promise<ReturnFacts["kept"]> {

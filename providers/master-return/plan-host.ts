@@ -8,7 +8,7 @@ import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
 import { flannelSteps } from "../flannel-network/plan.ts";
 import { returnedAnnotation } from "../openshift/cluster/node-marks.ts";
 import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
-import { nodeNameOf } from "../openshift/host/identity.ts";
+import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
@@ -16,11 +16,19 @@ import { disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import type { ArchivedCredentials } from "./facts.ts";
 import { configOfToday, envOfToday, flannelOfToday } from "./lists.ts";
+import {
+  type FirstStart,
+  firstStartOf,
+  lostMemberSteps,
+  restoreSteps,
+  takeOutSteps,
+  withoutLostMember,
+} from "./new-machine/plan.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
     "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
-    "start-node-service": { readonly unit: string };
+    "start-node-service": { readonly unit: string; readonly first?: FirstStart };
     "enable-manifest": { readonly manifest: string; readonly port: number };
     /** Commands of `oc`: those once the Node is registered, and the one once it is Ready. */
     "restore-node": {
@@ -55,19 +63,23 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
   const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff("etcd.yaml");
   const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
-  const join = needsJoin ? planJoiningHosts(world, { ...asJoining(change), joins: [name] }) : [];
-  const port = facts.files.masterConfig ? facts.apiPort : (change.called?.[name]?.apiPort ?? facts.apiPort);
+  const join = needsJoin
+    ? planJoiningHosts(withoutLostMember(name, world, change), { ...asJoining(change), joins: [name] })
+    : [];
+  const lost = lostMemberSteps(name, world, change);
+  // no data is set aside while etcd lists its member
+  const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
+  const port = hostApiPort(identityOf(name, change));
   const isLed = facts.listeners.some((listener) => listener.port === 8444);
   return [
     ...onLine("make ready", [
+      ...restoreSteps(name, world),
       ...files,
-      ...join.filter((step) => step.do !== "join-member"),
-      ...serviceSteps(name, facts),
+      ...early,
+      ...serviceSteps(name, facts, firstStartOf(name, facts, world, change)),
+      ...takeOutSteps(name, world, change),
     ]),
-    ...onLine(
-      "etcd",
-      join.filter((step) => step.do === "join-member"),
-    ),
+    ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
     ...onLine("switch on", [
       ...(isOff("apiserver.yaml") || !facts.readiness.ready ? [manifestStep(name, "apiserver.yaml", port)] : []),
       ...(isOff("controller.yaml") || !isLed ? [manifestStep(name, "controller.yaml", 8444)] : []),
@@ -98,7 +110,7 @@ function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Ch
   return [
     ...credentialSteps(name, world),
     ...(edits.length > 0 ? [...off, ...edits] : []),
-    ...flannelSteps(name, flannel, facts.flanneld),
+    ...flannelSteps(name, flannel, firstStartOf(name, facts, world, change) ? undefined : facts.flanneld),
   ];
 }
 
@@ -119,11 +131,14 @@ function credentialSteps(host: string, world: World): Step[] {
   ];
 }
 
-function serviceSteps(host: string, { nodeService }: MasterFacts): Step[] {
+function serviceSteps(host: string, { nodeService }: MasterFacts, first: FirstStart | undefined): Step[] {
   if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
   const { unit } = nodeService;
   const commands = [sh`systemctl enable ${unit}.service`, sh`systemctl start ${unit}.service`];
-  return [{ do: "start-node-service", host, unit, title: `enable and start ${unit}`, commands }];
+  const step = { do: "start-node-service", host, unit, title: `enable and start ${unit}`, commands } as const;
+  if (first === undefined) return [step];
+  const title = `make it read its new files; prove that ${first.from} reaches its ports ${first.ports.join(", ")}; ${step.title}`;
+  return [{ ...step, first, title, commands: [...first.commands, ...commands] }];
 }
 
 const manifestStep = (host: string, manifest: string, port: number): Step => ({

@@ -27,6 +27,7 @@ import {
 } from "../openshift/master/config.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Refusal, Unanswered, unlessRefused } from "../text/refusal.ts";
+import { poolsToLeave } from "./new-machine/plan.ts";
 import { isNodeRestored } from "./plan-host.ts";
 import { undoByCopy } from "./undo-removal.ts";
 
@@ -149,8 +150,10 @@ export const planPoolsBack: Planner = (world, change) => {
           `${name} cannot be put back into the pools of ${balancer}: ${why}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
           { about: `${name} ${balancer}` },
         );
-    // a killed retirement may have left it drained
-    const out = names.filter((name) => isOutOfPool(world, after, balancer, name));
+    // a killed retirement may have left it drained; on a new machine it is kept out until now
+    const out = names.filter(
+      (name) => isOutOfPool(world, after, balancer, name) || poolsToLeave(name, world, change).includes(balancer),
+    );
     const back = out.map((name): Step => {
       const title = `put ${name} back into the pools`;
       return { do: "put-back", host: balancer, balancer, node: identityOf(name, change), title };

@@ -26,9 +26,13 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
   const has = (words: Readonly<Partial<Record<Step["do"], string>>>): string =>
     [...new Set(steps.flatMap((step) => words[step.do] ?? []))].join(", ");
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
+  const lost = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
+  const joining = steps.filter((step) => step.do === "join-member");
   const pods = steps.map((step) => ("manifest" in step && step.manifest === "apiserver.yaml" ? "API" : "controllers"));
   const on: Readonly<Record<string, string>> = {
     "make ready": `${hosts}: ${has({
+      "restore-master": "its files from its archive",
+      "take-out": "out of the pools",
       "restore-credentials": "credentials from its archive",
       "disable-manifest": "static pods off",
       edit: "today's members",
@@ -36,7 +40,7 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
       "set-aside-data": "etcd's old data aside",
       "start-node-service": "node service on",
     })}`,
-    etcd: `join ${hosts}, wait until it is as far as the others`,
+    etcd: `${lost.map((id) => `remove dead member ${id}, `).join("")}join ${stepHostsInBrief(joining, change)}, wait until it is as far as the others`,
     "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
     node: `${hostsInBrief(nodes, change)}: Node Ready, schedulable, its labels`,
     files: `${hosts}: back in their lists; no restart`,

@@ -1,7 +1,7 @@
 /**
- * Brings a retired master back, or turns a half-finished retirement round. The chain has the order of leaving, so the
- * resources before plan nothing for such a master, and this one does all but the inventory. It deletes nothing and
- * restarts no API; delete forgets.
+ * Brings a master back, on its old machine or on an empty one, or turns a half-finished retirement round. The chain has
+ * the order of leaving, so the resources before plan nothing for such a master, and this one does all but the
+ * inventory. It deletes no file and restarts no API; delete forgets.
  */
 import { certificateAuthority } from "../certificate-authority/resource.ts";
 import { afterReturn } from "../change/returns.ts";
@@ -12,6 +12,7 @@ import { loadBalancerPool } from "../load-balancer-pool/resource.ts";
 import { serviceEndpoints } from "../service-endpoints/resource.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
+import { removeLostMember, restoreMaster, takeOutUntilReady } from "./new-machine/apply.ts";
 import { planReturn, returnInBrief } from "./plan.ts";
 
 export const masterReturn = {
@@ -24,6 +25,9 @@ export const masterReturn = {
   brief: returnInBrief,
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
+    "restore-master": { apply: restoreMaster, changes: "host", patience: 60 },
+    "take-out": { apply: takeOutUntilReady },
+    "remove-lost-member": { apply: removeLostMember },
     "start-node-service": { apply: startNodeService },
     "enable-manifest": { apply: enableManifest, patience: 90 },
     "restore-node": { apply: restoreNode },

@@ -79,6 +79,7 @@ export function outlineOf(plan: Plan): Outline {
 
 function howToGoBack({ world, change }: Plan, leaving: readonly string[]): string {
   const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
+  if (Object.values(change.returns ?? {}).some(({ anew }) => anew)) return "given up by deleting its line";
   if (change.returns !== undefined) return `undone by deleting ${lines(Object.keys(change.returns).length)} again`;
   if (leaving.length === 0) return "";
   const masters = leaving.filter((name) => hasRole(change.leaves, name, "master"));
@@ -130,8 +131,8 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
     ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
     ...(change.joins ?? []).map((name) => `Join ${named(name)} to etcd again`),
     ...Object.entries(change.returns ?? {}).map(
-      ([name, { address, left, wasOut }]) =>
-        `Bring back ${name} (${address}), ${wasOut ? "" : "half "}retired ${retiredWhen(left)}`,
+      ([name, { address, left, wasOut, anew }]) =>
+        `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${retiredWhen(left)}`}`,
     ),
   ];
   if (all.length > 0) return all.join(". ");

@@ -12,9 +12,10 @@ import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { type NodeMarks, nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
-import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { hostsOfMembers, returningMasters } from "../openshift/host/identity.ts";
 import { type ClusterHosts, allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
+import type { Settings } from "../settings.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
@@ -39,6 +40,18 @@ export function isChangeAccepted(
   return settings.acknowledge.some(
     (entry) => entry.startsWith(`${risk}:`) && is?.startsWith(entry.slice(risk.length + 1)),
   );
+}
+
+/** The starts of the machine ids that are acknowledged for a host. */
+export function acknowledgedMachines(name: string, { acknowledge }: Settings): string[] {
+  const start = `${changedRiskOf("machine", name)}:`;
+  return acknowledge.filter((entry) => entry.startsWith(start)).map((entry) => entry.slice(start.length));
+}
+
+/** The id of the machine that answers for a host, if that very one is acknowledged. */
+export function confirmedMachine(name: string, { hosts }: World, { settings }: Change): string | undefined {
+  const id = ifReachable(hosts[name])?.identity.machineId ?? "";
+  return acknowledgedMachines(name, settings).some((start) => id.startsWith(start)) ? id : undefined;
 }
 
 /** Accepts that a load balancer is no longer declared, whatever its pools name. */
@@ -163,10 +176,28 @@ export const withoutReturningMembers = (
   { joins = [], returns = {}, settings }: Change,
 ): RememberedHosts =>
   mapValues(known, (identity, name) => {
-    if (name in returns) return validIdentity({ machine: identity.machine });
+    if (name in returns)
+      return validIdentity({ machine: returns[name]?.anew ? returns[name].machine : identity.machine });
     if (joins.includes(name)) return validIdentity({ ...identity, member: undefined });
     return name in out && name in settings.etcd.hosts ? undefined : identity;
   });
+
+/**
+ * While a master is put on a new machine, the state's ids may be of either. One that is no longer being put there is
+ * the machine that its Node names, with the member that etcd lists.
+ */
+export function withRenewedMasters(
+  known: RememberedHosts,
+  begun: ReturningMasters,
+  { cluster }: World,
+  { returns = {} }: Change,
+): RememberedHosts {
+  return mapValues(known, (identity, name) => {
+    if (begun[name]?.anew !== true || name in returns) return identity;
+    const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
+    return validIdentity({ ...identity, machine: node?.machine ?? identity.machine, member: undefined });
+  });
+}
 
 /** A master that the last `up` did not have: what is known under its name is of one that left. */
 export const isNewMaster = (name: string, { stays }: Change, before: HostAddresses | undefined): boolean =>

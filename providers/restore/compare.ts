@@ -179,6 +179,7 @@ const readers: readonly [below: RegExp, advice: string][] = [
   ],
   [/^etc\/sysconfig\/docker/, "docker: systemctl restart docker (it restarts every container)"],
   [/^etc\/sysconfig\/iptables/, "iptables: systemctl restart iptables, then docker and the node service"],
+  [/^etc\/systemd\//, "systemd: systemctl daemon-reload, then restart that unit"],
   [/^etc\/dnsmasq\./, "dnsmasq: systemctl restart dnsmasq"],
   [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],
 ];

@@ -1,5 +1,5 @@
 /**
- * The two scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive,
+ * The scripts of a restore on its host. `lookScript` only reads. `putBackScript` receives a list and an archive,
  * checks everything, prepares every file beside its place, and only then renames. Names come on standard input, each
  * with a NUL behind it, never as words of the script.
  */
@@ -224,3 +224,30 @@ ${forEach(fieldsPerEntry, "names")} <"$work/arriving" >"$work/names"
 if [ -s "$work/names" ]; then
   ${compressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
 else cat >/dev/null; fi`;
+
+/** A link that is there already stays; anything else of its name is kept beside it. */
+const linkEach = `set -u
+${sharedShell}
+aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }
+label() { ! command -v selinuxenabled >/dev/null || ! selinuxenabled || restorecon -- "$at"; }
+while [ $# -gt 0 ]; do
+  kind=$1; at=$root/$2; to=$3; owner=$4; above=$root/$5; kept=$root/$6; shift 6
+  ! through "$above" || { echo "$above is reached through a link" >&2; exit 255; }
+  case $kind in
+    link) [ "$at" -ef "$root/$to" ] || { aside && ln -T -- "$root/$to" "$at"; } ;;
+    symlink) { [ "$(readlink -- "$at")" = "$to" ] || { aside && ln -sT -- "$to" "$at"; }; } && chown -h -- "$owner" "$at" && label ;;
+    *) label ;;
+  esac || exit 255
+done`;
+
+/** Makes the links of `linksList`, which comes on standard input, and gives its folders the policy's SELinux label. */
+export const linksScript = (root: RestoreRoot): string =>
+  `${sh`root=${root}; export root; each=${linkEach}`}\n${forEach(6, "each")}`;
+
+export const linksList = (entries: readonly ArchiveEntry[], run: string): Buffer =>
+  nulTerminated(
+    entries.map(({ type, path, target = "", uid, gid }) => {
+      const { folder, kept } = restoreFileNames(path, run);
+      return [type, path, target, `${uid}:${gid}`, folder, kept];
+    }),
+  );

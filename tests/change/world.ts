@@ -18,6 +18,7 @@ import {
   type FileReplacement,
   type HostAddresses,
   type Unknown,
+  ifReachable,
   isReachable,
 } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
@@ -649,6 +650,7 @@ const addressOfMaster = (host: string): string => mastersOf(etcdMemberIds.length
 
 /** The kubelet registers its Node, with its own labels. */
 function withNodeStarted(world: World, name: string): World {
+  const machine = ifReachable(world.hosts[name])?.identity.machineId ?? "";
   const marks = { labels: ["node-role.kubernetes.io/master=true"], taints: [] };
   const node = {
     name,
@@ -663,7 +665,13 @@ function withNodeStarted(world: World, name: string): World {
     withMaster(world, name, ({ nodeService }) => ({
       nodeService: nodeService && { ...nodeService, active: true, enabled: true },
     })),
-    ({ nodes }) => ({ nodes: nodes.some((other) => other.name === name) ? nodes : [...nodes, node] }),
+    ({ nodes }) => ({
+      nodes: nodes.some((other) => other.name === name)
+        ? nodes.map((other) =>
+            other.name === name ? { ...other, ready: true, ...(other.machine && { machine }) } : other,
+          )
+        : [...nodes, node],
+    }),
   );
 }
 
@@ -782,6 +790,7 @@ export function worldAfter(world: World, step: Step): World {
     case "set-aside-data":
       return withMaster(world, step.host, { etcdData: false });
     case "remove-member":
+    case "remove-lost-member":
       return withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== step.member) }));
     case "restart-master":
       return withMaster(world, step.host, ({ listeners }) => ({
@@ -811,6 +820,17 @@ export function worldAfter(world: World, step: Step): World {
       return withNodeRestored(world, step);
     case "restore-credentials":
       return withCredentialsBack(world, step.host);
+    // the facts of an empty machine are those that it has afterwards
+    case "restore-master":
+      return { ...world, forReturn: { kept: world.forReturn?.kept ?? {}, credentials: {} } };
+    case "take-out":
+      return step.balancers.reduce(
+        (now, balancer) =>
+          withMasterConfig(now, balancer, (text) =>
+            text.replace(`${step.node.addresses[0] ?? ""}:8443 check`, "$& disabled #openshift-masters"),
+          ),
+        world,
+      );
     case "restore-host-vars":
     case "commit-inventory":
       return world;

@@ -10,7 +10,8 @@ import { hashFile, manifestPath } from "../../providers/archive/remote/local-arc
 import { plainTar } from "../../providers/archive/remote/open-archive.ts";
 import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
 import type { LookAccess } from "../../providers/change/look-access.ts";
-import { lookAtCredentials, readArchivedFiles } from "../../providers/master-return/look-credentials.ts";
+import { readArchivedFiles } from "../../providers/master-return/look-archives.ts";
+import { lookAtCredentials } from "../../providers/master-return/look-credentials.ts";
 import { changeWithout, master, probed } from "../change/world.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "return-credentials-"));

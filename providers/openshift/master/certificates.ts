@@ -1,6 +1,8 @@
 /** The expiry and names of a master's certificates. A process runs on with an expired one, but cannot restart. */
 
 import { X509Certificate } from "node:crypto";
+import { sha256Hex } from "../../text/sha256.ts";
+import type { FileFacts } from "../host/facts.ts";
 
 export interface CertificateFacts {
   readonly path: string;
@@ -26,7 +28,7 @@ const masterCertificatePaths = [
   "openshift-master",
 ].map((name) => `/etc/origin/master/${name}.crt`);
 
-const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
+export const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
 
 /** At most so many certificates of one file are looked at. */
 const mostPerFile = 20;
@@ -55,6 +57,22 @@ export function certificateFacts(text: string): CertificateFacts[] {
     const names = path === apiCertificatePath ? certificates.slice(0, 1).flatMap(subjectNames) : [];
     return { path, ends: ends.length === 0 ? undefined : Math.max(...ends), ...(names.length > 0 && { names }) };
   });
+}
+
+/** The same of files that were read whole. */
+export function certificateFactsOf(files: readonly FileFacts[]): CertificateFacts[] {
+  const printed = files.map(({ path, text }) => [
+    path,
+    ...certificatesIn(text).slice(0, path.endsWith("/ca.crt") ? mostPerFile : 1),
+  ]);
+  return certificateFacts(printed.flat().join("\n"));
+}
+
+/** sha256 of a file and of each certificate in it, as a host's `trust` prints them. */
+export function trustedHashes(file: FileFacts | undefined): string[] {
+  if (file === undefined) return [];
+  const each = certificatesIn(file.text).map((pem) => sha256Hex(`${pem.replaceAll("\r\n", "\n")}\n`));
+  return [...new Set([file.sha256, ...each])];
 }
 
 const certificatesIn = (text: string): string[] =>

@@ -1,4 +1,4 @@
-/** The files that a master's static pods mount. Manifests are not trusted: only plain absolute paths count. */
+/** The files that a master's static pods mount, and their images. Manifests are not trusted: only plain absolute paths count. */
 import { parseAllDocuments } from "yaml";
 import { escapeControls } from "../../text/quote.ts";
 
@@ -53,3 +53,9 @@ function hostPaths(manifest: string): string[] {
 /** The paths of `more` that lie outside all `paths`. */
 export const pathsBeyond = (paths: readonly string[], more: readonly string[]): string[] =>
   more.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
+
+/** The images that these manifests name, each once. */
+export function imagesOf(manifests: readonly string[]): string[] {
+  const found = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);
+  return [...new Set(found.map(([, image = ""]) => image))];
+}

@@ -6,6 +6,7 @@ import { asJoining, retiredWhen } from "../../change/returns.ts";
 import type { Change, World } from "../../change/world.ts";
 import { refuseEndingCertificates } from "../../etcd-membership/health.ts";
 import { objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
+import { archiveDue, withoutLostMember } from "../../master-return/new-machine/plan.ts";
 import { isNodeRestored, ownMasterConfig } from "../../master-return/plan-host.ts";
 import { planReturn } from "../../master-return/plan.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
@@ -14,13 +15,12 @@ import { masterPaths } from "../../openshift/host/paths.ts";
 import { hasRole, stayingMasters } from "../../openshift/host/roles.ts";
 import { differingSettings } from "../../openshift/master/compare-config.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { imagesOf } from "../../openshift/master/pod-mounts.ts";
 import { escapeControls } from "../../text/quote.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { differingMachine } from "../host-identities.ts";
-
-const scaleUp =
-  "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)";
+import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
 
 /** It is not the machine that left, or the change is about others too. Any other refusal would follow from these. */
 export function refuseOtherReturn(world: World, change: Change): Refusal[] {
@@ -28,7 +28,7 @@ export function refuseOtherReturn(world: World, change: Change): Refusal[] {
   const names = returns.map(([name]) => name);
   const out = returns.filter(([name, { wasOut }]) => wasOut && !isNodeRestored(name, world, change));
   if (out.length > 1) {
-    const text = `${out.map(([name]) => name).join(" and ")} are retired, and masters come back one at a time: take out the lines of all but one, run \`pulumi up\`, then put the next one back`;
+    const text = `${out.map(([name]) => name).join(" and ")} are out of the cluster, and masters come back one at a time: take out the lines of all but one, run \`pulumi up\`, then put the next one back`;
     return [new Refusal("return-not-alone", text)];
   }
   if (names.length > 0 && (!nobodyLeaves(change) || change.joins !== undefined)) {
@@ -36,15 +36,16 @@ export function refuseOtherReturn(world: World, change: Change): Refusal[] {
     const text = `${names.join(", ")} comes back, and the same change is about ${others}: do one, \`pulumi up\`, then the other`;
     return [new Refusal("return-not-alone", text)];
   }
-  return returns.flatMap(([name, { address, left, machine }]) => {
+  return returns.flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
-    const who = `${name} was retired ${retiredWhen(left)} and is to come back`;
+    const who = `${name} ${anew ? "is being put on a new machine" : `was retired ${retiredWhen(left)} and is to come back`}`;
     if (!isReachable(facts)) {
       const text = `${who}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
       return new Refusal("return-unreachable", text, { about: name });
     }
+    if (world.forReturn?.archives?.[name] !== undefined) return [];
     const other = differingMachine(facts.identity.machineId, machine || undefined);
-    const text = `${who}, and ${address} is another machine now: ${other ?? ""}; ${scaleUp}`;
+    const text = `${who}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpInstead}`;
     return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
   });
 }
@@ -57,9 +58,10 @@ export const checkReturns: PreflightCheck = (world, change) => {
     if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
     const host = { name, facts, peer, like, hasEtcd: hasRole(change.returns ?? {}, name, "etcd") };
     // other checks report what is wrong with the members that stay
+    const rest = withoutLostMember(name, world, change);
     const members =
-      host.hasEtcd && hasMember(name, world, change) === false ? objectionsOfMembers(name, world, change) : [];
-    return {
+      host.hasEtcd && hasMember(name, rest, change) === false ? objectionsOfMembers(name, rest, change) : [];
+    const judgement = {
       refusals: [
         ...refuseHost(host, world, change),
         ...members.filter(({ about, code }) => code !== "etcd-down" && !hasRole(change.stays, about, "etcd")),
@@ -67,6 +69,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
       passing: change.returns?.[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
+    return [judgement, judgeNewMachine(name, world, change)];
   });
   return joinJudgements([...hosts, { refusals: refusalsFrom(() => planReturn(world, change)) }]);
 };
@@ -94,11 +97,14 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
     ...(facts.nodeService === undefined ? ["its node service"] : []),
   ];
   if (lacking.length > 0)
-    yield refusal("return-incomplete", `it lacks ${lacking.join(", ")}; put that back from its backup, or ${scaleUp}`);
+    yield refusal(
+      "return-incomplete",
+      `it lacks ${lacking.join(", ")}; put that back from its backup, or ${scaleUpInstead}`,
+    );
   for (const why of facts.unreadable) yield refusal("file-unreadable", why);
   const credentials = world.forReturn?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
-    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUp}`);
+    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpInstead}`);
   if (change.returns?.[name]?.wasOut !== true) return;
   const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
   const authorities = [
@@ -108,13 +114,15 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
   for (const [path, theirs, own] of authorities)
     // the first hash is the file's, the others are of its certificates
     if (!theirs.slice(theirs.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
-      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUp}`);
+      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpInstead}`);
   for (const { message } of refuseEndingCertificates(name, facts, hasEtcd, true))
-    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUp}`);
+    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUpInstead}`);
   for (const [image, other] of differingImages(facts, like))
     yield refusal(
       "return-outdated",
-      `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUp}`,
+      archiveDue(name, world) === undefined
+        ? `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUpInstead}`
+        : `its archive has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; ${scaleUpInstead}`,
     );
 }
 
@@ -132,16 +140,11 @@ function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
     });
 }
 
-const imagesOf = ({ manifests }: MasterFacts): string[] =>
-  manifests.flatMap((text) =>
-    [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)].map(([, image = ""]) => image),
-  );
-
 /** Its images of which the other master has only another version, as after an upgrade. */
 function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
   const repositoryOf = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");
-  const theirs = imagesOf(like);
-  return [...new Set(imagesOf(facts))].flatMap((image) => {
+  const theirs = imagesOf(like.manifests);
+  return imagesOf(facts.manifests).flatMap((image) => {
     const other = theirs.find((candidate) => repositoryOf(candidate) === repositoryOf(image));
     return other === undefined || theirs.includes(image) ? [] : [[image, other]];
   });

@@ -1,6 +1,7 @@
 /**
- * Which retired masters come back by this change.
+ * Which masters come back by this change.
  * - a line brings a master back only if this state retired it, at that address, and it has not become a plain node
+ * - a master that is declared, and whose machine is empty, comes back only if that machine's id is acknowledged
  * - one that was set up anew, or that its retirement has left whole, is adopted instead
  * - what an earlier run began goes on until its Node is put back; after that only while files lack it and it works
  */
@@ -16,10 +17,19 @@ import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
 import { hasEtcdManifest } from "../../openshift/master/facts.ts";
 import { type Settings, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
-import { clusterTraceOf, differingMachine, identitiesInState, isTraceUnknown } from "../host-identities.ts";
+import {
+  acknowledgedMachines,
+  clusterTraceOf,
+  confirmedMachine,
+  differingMachine,
+  identitiesInState,
+  isTraceUnknown,
+} from "../host-identities.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
 type StoredInputs = Record<string, unknown>;
+
+const mastersIn = (olds: StoredInputs): HostAddresses => (olds["masters"] ?? {}) as HostAddresses;
 
 /** Declared masters that may come back, as far as the state tells. */
 export function returnCandidates(olds: StoredInputs, settings: Settings): ReturningMasters {
@@ -28,9 +38,11 @@ export function returnCandidates(olds: StoredInputs, settings: Settings): Return
   const { begunReturns } = returnsInInputs(olds);
   return mapValues(settings.masters, ({ address }, name): ReturningMaster | undefined => {
     if (begunReturns[name]?.address === address) return begunReturns[name];
-    if (retired[name] !== address || name in { ...(olds["masters"] as object | undefined) }) return undefined;
+    const declared = mastersIn(olds)[name];
+    const mayBeEmpty = declared === address && acknowledgedMachines(name, settings).length > 0;
+    if (declared === undefined ? retired[name] !== address : !mayBeEmpty) return undefined;
     const { left = "0", machine = "", marks } = known[name] ?? {};
-    return { address, roles: ["master", "etcd", "node"], left, wasOut: true, machine, ...(marks && { marks }) };
+    return { address, roles: ["master", "etcd", "node"], left, wasOut: !mayBeEmpty, machine, ...(marks && { marks }) };
   });
 }
 
@@ -59,10 +71,17 @@ export function judgeReturns(
       ...master,
       roles: needsMember(name, hadMember, world, change) ? [...roles, "etcd" as const] : roles,
     };
-    if (isBegun(name)) return seen;
+    const isEmpty = world.forReturn?.archives?.[name] !== undefined;
+    if (isBegun(name) && !isNodeRestored(name, world, change))
+      return isEmpty ? onEmptyMachine(name, seen, world, change) : seen;
+    if (name in mastersIn(olds)) {
+      const lost = isEmpty ? withLostMachine(name, seen, before.lastReturn[name], { world, change }) : undefined;
+      return lost ?? (isBegun(name) ? seen : undefined);
+    }
     const wasOut = hasLeftCluster(name, world, change, hadMember);
     const isPlainNode = wasOut && clusterTraceOf(name, world, change).node?.master === false;
     if (isPlainNode) return undefined;
+    if (isEmpty) return onEmptyMachine(name, seen, world, change);
     return !wasOut && isSetUpAnew(name, known[name] ?? {}, world, change) ? undefined : { ...seen, wasOut };
   });
   const all = { ...change, returns: candidates };
@@ -73,12 +92,34 @@ export function judgeReturns(
     if (isLate(name)) return isDue && isAlone && isServing(name);
     return isBegun(name) || wasOut || (isDue && (isAlone || !isServing(name)));
   });
-  const fresh = filterKeys(returning, (name) => !isBegun(name));
   return {
     returning,
     begunReturns: filterKeys(candidates, (name) => name in returning || (isBegun(name) && (isOpen || isDue))),
-    lastReturn: { ...before.lastReturn, ...stampsOf(fresh) },
+    lastReturn: { ...before.lastReturn, ...stampsOf(returning) },
   };
+}
+
+/** It is the new machine's only once that one's id is acknowledged. Any member in its place has lost its data. */
+function onEmptyMachine(name: string, master: ReturningMaster, world: World, change: Change): ReturningMaster {
+  const [lostMember] = clusterTraceOf(name, world, change).members;
+  const machine = confirmedMachine(name, world, change) ?? master.machine;
+  return { ...master, wasOut: true, anew: true, machine, ...(lostMember !== undefined && { lostMember }) };
+}
+
+/**
+ * A master that was never retired; undefined unless its empty machine is acknowledged.
+ * @param last the mark of its last return
+ */
+function withLostMachine(
+  name: string,
+  master: ReturningMaster,
+  last: string | undefined,
+  { world, change }: { readonly world: World; readonly change: Change },
+): ReturningMaster | undefined {
+  if (confirmedMachine(name, world, change) === undefined) return undefined;
+  const { node } = clusterTraceOf(name, world, change);
+  const left = String(Math.max(Number(last) || 0, Number(/^\d{1,11}$/.exec(node?.returned ?? "")?.[0]) || 0) + 1);
+  return onEmptyMachine(name, { ...master, left, ...(node?.marks && { marks: node.marks }) }, world, change);
 }
 
 /** The change in which candidates that work as masters stay: who else leaves or joins is judged on that. */

@@ -24,7 +24,7 @@ const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
 export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
   const { known, before } = memory;
   const current = Object.entries(currentIdentities(world, change)).filter(
-    ([name]) => !isNewMaster(name, change, before),
+    ([name]) => !isNewMaster(name, change, before) && change.returns?.[name]?.anew !== true,
   );
   const changed = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) =>

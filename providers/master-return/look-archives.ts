@@ -1,0 +1,96 @@
+/** Lists a master's archives on this machine, and reads files of one into memory. */
+import { buffer } from "node:stream/consumers";
+import tar from "tar-stream";
+import { z } from "zod";
+import type { ArchiveEntry } from "../archive/archive-entries.ts";
+import { readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
+import { type DecryptionOptions, plainTar } from "../archive/remote/open-archive.ts";
+import { readEntries } from "../archive/remote/tar-entries.ts";
+import { largestFile } from "../openshift/host/framed-answers.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { expandHome } from "../remote/machine/home.ts";
+import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
+import type { Settings } from "../settings.ts";
+import { Refusal } from "../text/refusal.ts";
+import { sha256Hex } from "../text/sha256.ts";
+
+const manifestSchema = z.object({
+  machineId: z.string(),
+  takenAt: z.string(),
+  entries: z.array(z.object({ path: z.string(), type: z.string() })),
+});
+
+export interface ListedArchive {
+  readonly archive: string;
+  readonly machineId: string;
+  readonly takenAt: string;
+  /** Its files and hard links, absolute. */
+  readonly listed: readonly string[];
+}
+
+/** The archives in a host's folder that have a master's configuration, the newest first. */
+export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
+  const all = await Promise.all(
+    (await tarArchivesIn(folder)).map(async (archive) => {
+      const { data } = manifestSchema.safeParse(await readManifest(archive));
+      if (data === undefined) return [];
+      const files = data.entries.filter(({ type }) => type === "file" || type === "link");
+      const { machineId, takenAt } = data;
+      return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };
+    }),
+  );
+  return all
+    .flat()
+    .filter(({ listed }) => listed.includes(masterPaths.masterConfig))
+    .toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
+}
+
+export const openingBy = ({ backup: { identity } }: Settings): DecryptionOptions => ({
+  identityFile: identity === undefined ? undefined : expandHome(identity),
+});
+
+export interface ArchivedFile {
+  readonly entry: ArchiveEntry;
+  readonly bytes: Buffer;
+}
+
+/**
+ * Reads files of an archive into memory. openshift-ansible makes hard links of many: each becomes a file of its own.
+ * @throws Refusal when the archive is altered or cannot be decrypted
+ */
+export async function readArchivedFiles(
+  archive: string,
+  paths: readonly string[],
+  settings: Settings,
+): Promise<{ backup: VerifiedBackup; files: ArchivedFile[] }> {
+  const opening = openingBy(settings);
+  const backup = await readBackup(archive, opening);
+  const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
+  const links = new Map(backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]));
+  const wanted = paths
+    .map((path) => path.slice(1))
+    .map((path) => ({ path, source: sources.get(path) ?? sources.get(links.get(path) ?? "") }));
+  const captured = new Set(wanted.map(({ source }) => source?.path));
+  const contents = new Map<string, Buffer>();
+  await readEntries(await plainTar(archive, opening), {
+    each: () => undefined,
+    most: largestFile,
+    capture: (path) => captured.has(path),
+    captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
+  });
+  const files = wanted.map(({ path, source }): ArchivedFile => {
+    const bytes = contents.get(source?.path ?? "");
+    if (source === undefined || bytes === undefined || sha256Hex(bytes) !== source.sha256)
+      throw new Refusal("backup-altered", `/${path} cannot be read whole from ${archive}`);
+    return { entry: { ...source, path }, bytes };
+  });
+  return { backup, files };
+}
+
+export function packedInTar(files: readonly ArchivedFile[]): Promise<Buffer> {
+  const pack = tar.pack();
+  for (const { entry, bytes } of files)
+    pack.entry({ name: entry.path, mode: Number.parseInt(entry.mode, 8), uid: entry.uid, gid: entry.gid }, bytes);
+  pack.finalize();
+  return buffer(pack);
+}

@@ -1,0 +1,116 @@
+/** Makes an empty machine the master that an archive is of. */
+import { posix } from "node:path";
+import { type StepContext, hostOfChange, permitChange } from "../../change/apply-context.ts";
+import { afterReturn } from "../../change/returns.ts";
+import type { Step } from "../../change/step.ts";
+import { removeMember } from "../../etcd-membership/apply.ts";
+import { takeOutOfPools } from "../../load-balancer-pool/apply-out-of-service.ts";
+import { masterPaths } from "../../openshift/host/paths.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { type Restoration, putBackFiles } from "../../restore/apply.ts";
+import { linksList, linksScript } from "../../restore/script.ts";
+import type { Settings } from "../../settings.ts";
+import { sh } from "../../text/quote.ts";
+import { Refusal } from "../../text/refusal.ts";
+import { archivesOfMaster, openingBy, packedInTar, readArchivedFiles } from "../look-archives.ts";
+import { entriesToRestore, hasApiManifest, manifestPaths } from "./files.ts";
+import { differencesOn } from "./look.ts";
+import { type FirstStart, losingMember } from "./plan.ts";
+
+export async function restoreMaster(context: StepContext, step: Step<"restore-master">): Promise<void> {
+  const { session, change } = context;
+  await unpackMaster(hostOfChange(context, step.host), step, {
+    settings: change.settings,
+    machine: change.returns?.[step.host]?.machine ?? "",
+    run: `${session.date}-${session.run}`,
+  });
+}
+
+interface UnpackOptions extends Pick<Restoration, "run" | "root"> {
+  readonly settings: Settings;
+  /** The id of the only machine that may get the files. */
+  readonly machine: string;
+}
+
+/** The API's manifest comes last: as long as it is missing, the next run puts the archive back again. */
+export async function unpackMaster(
+  host: RemoteHost,
+  { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,
+  { settings, machine, run, root = "" }: UnpackOptions,
+): Promise<void> {
+  const { listed = [] } =
+    (await archivesOfMaster(posix.dirname(archive))).find((each) => each.archive === archive) ?? {};
+  const { backup, files } = await readArchivedFiles(
+    archive,
+    manifestPaths.filter((path) => listed.includes(path)),
+    settings,
+  );
+  const entries = entriesToRestore(backup.entries, paths);
+  const { machineId, differences } = await differencesOn(host, entries, root);
+  if (machineId !== machine)
+    throw new Refusal(
+      "return-other-machine",
+      `${host.name} gets no files: its machine id is ${machineId}, not ${machine}`,
+    );
+  const place = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
+  await putBackFiles(host, { ...place, opening: openingBy(settings), differences });
+  const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
+  const stdin = linksList([...new Set(folders), ...entries.links], run);
+  await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });
+  // of a manifest that is there twice, the one that ran
+  const byName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
+  const manifests = [...byName]
+    .toSorted(([a], [b]) => Number(hasApiManifest([a])) - Number(hasApiManifest([b])))
+    .map(([name, { entry, bytes }]) => ({
+      entry: { ...entry, path: `${masterPaths.disabled.slice(1)}/${name}` },
+      bytes,
+    }));
+  for (const manifest of manifests) {
+    const seen = await differencesOn(host, { folders: [], files: [manifest.entry] }, root);
+    await putBackFiles(host, {
+      ...place,
+      opening: {},
+      packed: await packedInTar([manifest]),
+      differences: seen.differences,
+    });
+  }
+}
+
+/** Prints what becomes of a connection to each port. */
+export const knockScript = (address: string, ports: readonly number[]): string =>
+  sh`for port in ${ports.map(String)}; do
+  said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1)
+  case $?:$said in 0:*) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
+done`;
+
+/** A member that the others cannot reach would count against the quorum: the way is proved before etcd is touched. */
+export async function prepareFirstStart(
+  context: StepContext,
+  name: string,
+  { commands, from, ports }: FirstStart,
+): Promise<void> {
+  const script = ["set -e", "exec 2>&1", ...commands].join("\n");
+  await hostOfChange(context, name).run(script, { what: "making it read its new files", deadline: 600 });
+  const address = context.change.returns?.[name]?.address ?? name;
+  const options = { what: `trying the ports of ${name}`, deadline: 60 };
+  const answers = (await hostOfChange(context, from).ask(knockScript(address, ports), options)).stdout.split("\n");
+  const open = ports.filter((port) => answers.includes(`${port} open`));
+  if (open.length > 0)
+    throw new Refusal(
+      "return-occupied",
+      `${from} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
+    );
+  const shut = ports.filter((port) => !answers.includes(`${port} free`));
+  if (shut.length > 0)
+    throw new Refusal(
+      "return-firewall",
+      `${from} does not get through to ${name} (${address}) on port ${shut.join(", ")}: open that in its firewall, then \`pulumi up\``,
+    );
+  await permitChange(context);
+}
+
+export const takeOutUntilReady = (context: StepContext, { balancers, node }: Step<"take-out">): Promise<void> =>
+  takeOutOfPools({ ...context, change: afterReturn(context.change) }, balancers, node);
+
+export const removeLostMember = (context: StepContext, step: Step<"remove-lost-member">): Promise<void> =>
+  removeMember({ ...context, change: losingMember(step.of, context.change) }, { ...step, do: "remove-member" });

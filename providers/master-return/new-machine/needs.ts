@@ -1,0 +1,70 @@
+/** What a new machine must have before it becomes a master: packages and images. Nothing of it is installed here. */
+import { answerParts, scriptInParts } from "../../openshift/host/framed-answers.ts";
+import { partLines, partWord } from "../../openshift/host/facts.ts";
+import { sh } from "../../text/quote.ts";
+import { Refusal } from "../../text/refusal.ts";
+
+export interface MachineLacks {
+  /** The commands that bring what it needs. */
+  readonly packages: string | undefined;
+  readonly images: readonly string[];
+  /** Names of the other packages that the old machine had. */
+  readonly otherPackages: readonly string[];
+}
+
+/** These must have the version of the old machine. */
+const ofOpenShift = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|sdn-ovs))?$/;
+/** What node, network and volumes call, in any version. */
+const calledPackages = new Set([
+  ...["docker", "cri-o", "cri-tools", "containerd", "conntrack", "conntrack-tools", "dnsmasq", "flannel"],
+  ...["iptables-services", "ceph-common", "glusterfs-fuse", "iscsi-initiator-utils", "nfs-utils"],
+]);
+
+/** Lists the packages as a backup does, and the images that are there. Reads only. */
+export const machineProbe = (images: readonly string[]): string =>
+  scriptInParts(sh`rpms=$(rpm -qa 2>/dev/null)
+if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
+if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
+  value runtime crictl; has() { timeout 20 crictl inspecti "$1"; }
+else value runtime docker; has() { timeout 20 docker inspect --type=image "$1"; }; fi
+there() { for image; do ! has "$image" >/dev/null 2>&1 || echo "$image"; done; }
+part images there ${images}`);
+
+interface InstalledPackage {
+  readonly name: string;
+  /** As the installer takes it in this very version. */
+  readonly exact: string;
+  readonly installer: "yum" | "apt-get";
+}
+
+/** Lines of `rpm -qa` or `dpkg-query -W`; other lines are left out. */
+const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
+  lines.flatMap((line): InstalledPackage[] => {
+    const [, deb, version = ""] = /^(\w[\w+.-]{0,200})(?::\w+)?\t([\w+.:~-]{1,200})\s*$/.exec(line) ?? [];
+    if (deb !== undefined) return [{ name: deb, exact: `${deb}=${version}`, installer: "apt-get" }];
+    const [exact = ""] = /^\w[\w+.~^-]{0,400}(?=\s*$)/.exec(line) ?? [];
+    const name = exact.split("-").slice(0, -2).join("-");
+    return name === "" ? [] : [{ name, exact, installer: "yum" }];
+  });
+
+/**
+ * @param listed packages.txt of the archive
+ * @throws Refusal when the answer to `machineProbe` is not whole
+ */
+export function machineLacks(stdout: string, listed: string, images: readonly string[]): MachineLacks {
+  const parts = answerParts(stdout);
+  if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");
+  const there = new Set(packagesIn(partLines(parts.get("packages"))).flatMap(({ name, exact }) => [name, exact]));
+  const wanted = ({ name, exact }: InstalledPackage): string => (ofOpenShift.test(name) ? exact : name);
+  const missing = packagesIn(listed.split("\n")).filter((entry) => !there.has(wanted(entry)));
+  const isNeeded = ({ name }: InstalledPackage): boolean => ofOpenShift.test(name) || calledPackages.has(name);
+  const needed = missing.filter(isNeeded);
+  const runtime = partWord(parts.get("runtime")) === "crictl" ? "crictl" : "docker";
+  return {
+    packages: needed[0] && sh`${needed[0].installer} install ${[...new Set(needed.map(wanted))]}`,
+    images: images
+      .filter((image) => !partLines(parts.get("images")).includes(image))
+      .map((image) => sh`${runtime} pull ${image}`),
+    otherPackages: [...new Set(missing.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
+  };
+}

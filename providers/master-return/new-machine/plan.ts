@@ -1,0 +1,136 @@
+/** Plans what only a master on an empty machine needs: its files, its old member away, and nobody sent to it early. */
+import { stayingEtcd } from "../../change/members.ts";
+import { answeredBalancer } from "../../change/planner.ts";
+import { afterReturn } from "../../change/returns.ts";
+import type { Step } from "../../change/step.ts";
+import type { Change, World } from "../../change/world.ts";
+import { filterKeys, mapValues } from "../../collections.ts";
+import { describeTakeOut, isOutOfPool } from "../../load-balancer-pool/plan.ts";
+import { identityAtBalancer, switchableLines } from "../../openshift/haproxy/switch.ts";
+import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { type HostIdentity, hostApiPort, identityOf, returningMasters } from "../../openshift/host/identity.ts";
+import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
+import { asMembers, hasRole, stayingMasters } from "../../openshift/host/roles.ts";
+import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { haproxiesIn } from "../../settings.ts";
+import { sh } from "../../text/quote.ts";
+import type { MasterArchive } from "../facts.ts";
+
+declare module "../../change/step.ts" {
+  interface Steps {
+    "restore-master": Pick<MasterArchive, "archive" | "paths">;
+    "take-out": { readonly node: HostIdentity; readonly balancers: readonly string[] };
+    /** `of`: the master whose machine took the member's data along. */
+    "remove-lost-member": { readonly member: string; readonly of: string };
+  }
+}
+
+/** The archive that is still to be put back there. */
+export function archiveDue(name: string, { forReturn }: World): MasterArchive | undefined {
+  const archive = forReturn?.archives?.[name];
+  return archive === undefined || "unknown" in archive ? undefined : archive;
+}
+
+export function restoreSteps(host: string, world: World): Step[] {
+  const due = archiveDue(host, world);
+  if (due === undefined) return [];
+  const { archive, paths, takenAt } = due;
+  return [
+    {
+      do: "restore-master",
+      host,
+      archive,
+      paths,
+      title: `put the master's files on the empty machine, from ${archive}, taken ${takenAt}; read back`,
+      commands: [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`],
+      notes: [
+        `with owners, modes, links and SELinux labels; a file that is there is kept beside the new one, and the manifests go to ${masterPaths.disabled}`,
+      ],
+    },
+  ];
+}
+
+/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
+export function poolsToLeave(name: string, world: World, change: Change): string[] {
+  if (
+    change.returns?.[name]?.anew !== true ||
+    ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") !== false
+  )
+    return [];
+  const after = afterReturn(change);
+  return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
+    const facts = answeredBalancer(world, change, balancer);
+    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+    return lines.length > 0 && !isOutOfPool(world, after, balancer, name);
+  });
+}
+
+export function takeOutSteps(host: string, world: World, change: Change): Step[] {
+  const balancers = poolsToLeave(host, world, change);
+  if (balancers.length === 0) return [];
+  const title = `out of ${balancers.join(", ")} until its API is ready`;
+  const commands = balancers.map((name) => `${name}: ${describeTakeOut(world, name, host, afterReturn(change))}`);
+  return [{ do: "take-out", host, node: identityOf(host, change), balancers, title, commands }];
+}
+
+/** What is done on a new machine before its node service starts. */
+export interface FirstStart {
+  /** They make it read the files that it has got. */
+  readonly commands: readonly string[];
+  /** A master that must be able to reach these ports. */
+  readonly from: string;
+  readonly ports: readonly number[];
+}
+
+/** Undefined once a static pod may run there: a restart of docker would end it. */
+export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
+  const { returns = {} } = change;
+  if (returns[name]?.anew !== true || facts.pods.some((manifest) => staticPodManifests.includes(manifest)))
+    return undefined;
+  const [from = ""] = stayingMasters(change);
+  const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
+  const ifRunning = (unit: string): string => `! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
+  return {
+    commands: [
+      "systemctl daemon-reload",
+      "! command -v update-ca-trust || update-ca-trust extract",
+      ...["iptables.service", "dnsmasq.service"].map(ifRunning),
+      ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
+      ifRunning("docker.service"),
+    ],
+    from,
+    ports: [hostApiPort(identityOf(name, change)), ...(hasRole(returns, name, "etcd") ? [2379, 2380] : [])],
+  };
+}
+
+/** The old machine's member, while etcd lists it. */
+export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
+  const lost = change.returns?.[name]?.lostMember;
+  return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lost)?.id;
+}
+
+/** The world once that member is removed. */
+export function withoutLostMember(name: string, world: World, change: Change): World {
+  const lost = lostMemberOf(name, world, change);
+  if (lost === undefined) return world;
+  const hosts = mapValues(world.hosts, (facts) =>
+    isReachable(facts) && facts.etcd !== undefined
+      ? { ...facts, etcd: { ...facts.etcd, members: facts.etcd.members.filter(({ id }) => id !== lost) } }
+      : facts,
+  );
+  return { ...world, hosts };
+}
+
+/** The change in which that member leaves. A new one takes its place, so how many are left is no risk. */
+export function losingMember(name: string, { returns = {}, ...change }: Change): Change {
+  const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
+  const leaves = asMembers(filterKeys(returningMasters({ returns }), (other) => other === name));
+  return { ...change, leaves, settings: { ...change.settings, acknowledge } };
+}
+
+export function lostMemberSteps(of: string, world: World, change: Change): Step[] {
+  const [member, host = ""] = [lostMemberOf(of, world, change), stayingEtcd(world, change)?.host];
+  if (member === undefined) return [];
+  const title = `remove etcd member ${member}, whose data went with the old machine of ${of}; judged anew right before`;
+  return [{ do: "remove-lost-member", host, member, of, title, commands: [sh`etcdctl member remove ${member}`] }];
+}

@@ -38,17 +38,26 @@ export function readableWords(words: readonly string[], message?: string): strin
   return [...words.slice(0, at + 1), ...forPeople, ...runsProgram(words, verb), ...words.slice(at + 1)];
 }
 
-/** The message of an update for `pulumi stack history`. `before` and `retired` are outputs of the last one, if any. */
+/**
+ * The message of an update for `pulumi stack history`. `before` and `retired` are outputs of the last one, if any.
+ * @param risks those that are acknowledged now
+ */
 export function messageFor(
   before: readonly string[] | undefined,
   now: readonly string[],
   retired: object = {},
+  risks: readonly string[] = [],
 ): string {
   if (before === undefined) return `adopt ${now.length} ${now.length === 1 ? "master" : "masters"}`;
-  const gone = before.filter((name) => !now.includes(name));
   const joined = now.filter((name) => !before.includes(name));
-  if (gone.length > 0) return `retire ${gone.join(", ")}`;
-  const back = joined.filter((name) => name in retired);
-  if (back.length > 0) return `bring back ${back.join(", ")}`;
-  return joined.length > 0 ? `adopt ${joined.join(", ")}` : "keep the masters as they are";
+  const parts = Object.entries({
+    adopt: joined.filter((name) => !(name in retired)),
+    "bring back": joined.filter((name) => name in retired),
+    retire: before.filter((name) => !now.includes(name)),
+  }).flatMap(([verb, names]) => (names.length === 0 ? [] : `${verb} ${names.join(", ")}`));
+  if (parts.length > 0) return parts.join("; ");
+  const renewed = now.filter((name) => risks.some((risk) => risk.startsWith(`machine-changed:${name}:`)));
+  return renewed.length > 0
+    ? `keep the masters, with a new machine for ${renewed.join(", ")}`
+    : "keep the masters as they are";
 }

@@ -55,11 +55,16 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
   const file = /--config-file[ =](\S+)/.exec(words.join(" "))?.[1];
   const config = file === undefined ? [] : ["--config-file", file];
   try {
-    const [before, masters] = (await Promise.all([
+    const [before, masters, risks] = (await Promise.all([
       ask("stack", "output", "--json"),
       ask("config", "get", "openshift-masters:masters", "--json", ...config),
-    ])) as [{ masters?: string[]; retired?: object }, { objectValue?: object }];
-    return masters.objectValue && messageFor(before.masters, Object.keys(masters.objectValue), before.retired);
+      // the key is optional
+      ask("config", "get", "openshift-masters:acknowledge", "--json", ...config).catch(() => ({})),
+    ])) as [{ masters?: string[]; retired?: object }, { objectValue?: object }, { objectValue?: string[] }];
+    return (
+      masters.objectValue &&
+      messageFor(before.masters, Object.keys(masters.objectValue), before.retired, risks.objectValue)
+    );
   } catch {
     return undefined;
   }

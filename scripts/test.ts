@@ -11,8 +11,8 @@ import { formatElapsed, main, showProgress } from "../tools/say.ts";
 import { runChecks } from "./check.ts";
 
 const root = join(import.meta.dirname, "..");
-/** The main job; every other story on the lab takes minutes of its own, and waits for `--all`. */
-const mainStory = ["tests/lab/decommission.test.ts"];
+/** The main jobs; every other story on the lab takes minutes of its own, and waits for `--all`. */
+const mainStories = ["tests/lab/decommission.test.ts", "tests/lab/replace.test.ts"];
 /** Milliseconds that each file took the last time on this machine, by its path. */
 const timesFile = join(cacheFolder(), "test-times.json");
 
@@ -80,7 +80,7 @@ await main(async () => {
     // the stories of the lab leave room for what only computes
     const [checked, onLab] = await Promise.all([
       runChecks(),
-      testsPass("tests on the lab", all ? testsIn("lab") : mainStory, 1, 45),
+      testsPass("tests on the lab", all ? testsIn("lab") : mainStories, 1, 45),
     ]);
     const grid = !all || (await testsPass("the grid of faults", testsIn("grid"), 1, 180));
     return checked && local && onLab && grid ? 0 : 1;

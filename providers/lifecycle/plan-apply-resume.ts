@@ -208,7 +208,10 @@ export class Lifecycle {
     const pending = textListIn(olds["pending"]);
     // what a retirement that turns round has left undone will never be done
     if (pending.length > 0) this.#pages.isDue(this.#label(news), "returning" in news ? [] : pending);
-    for (const note of textListIn(olds["notes"])) this.#pages.note(note);
+    const back = Object.keys(returnsInInputs(news).returning);
+    // what an empty machine has lost comes back with this change
+    const notes = textListIn(olds["notes"]).filter((note) => !back.some((name) => note.startsWith(`${name} `)));
+    for (const note of notes) this.#pages.note(note);
     return this.#changed(olds, news) || pending.length > 0 || textListIn(news["due"]).length > 0;
   }
 

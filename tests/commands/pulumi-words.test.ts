@@ -36,5 +36,10 @@ test("the history says what was done", () => {
   assert.equal(messageFor(["a", "b", "c"], ["a"]), "retire b, c");
   assert.equal(messageFor(["a"], ["a", "b"]), "adopt b");
   assert.equal(messageFor(["a"], ["a", "b"], { b: {} }), "bring back b");
+  assert.equal(messageFor(["a", "b"], ["a", "c"]), "adopt c; retire b");
+  assert.equal(
+    messageFor(["a"], ["a"], {}, ["machine-changed:a:01234567"]),
+    "keep the masters, with a new machine for a",
+  );
   assert.equal(messageFor(["a"], ["a"]), "keep the masters as they are");
 });

@@ -93,6 +93,8 @@ export class ObservedEffects {
       wrong.push(...fileDifferences(host, changed, hostSteps, isSwitched ? ["/etc/haproxy/haproxy.cfg"] : []));
     }
     const [done, planned] = [new Set(commands.flatMap(changesIn)), new Set(commandsOf(steps).flatMap(changesIn))];
+    const watched = steps.filter((step) => this.#before.has(step.host.split(".")[0] ?? ""));
+    const expected = new Set(commandsOf(watched).flatMap(changesIn));
     const wasTried = (action: string): boolean => {
       const question = unlessAlreadySo.get(action);
       return done.has(action) || (question !== undefined && commands.some((line) => line.includes(question)));
@@ -100,7 +102,7 @@ export class ObservedEffects {
     return [
       ...wrong,
       ...[...done].filter((action) => !planned.has(action)).map((action) => `not planned: ${action}`),
-      ...[...planned].filter((action) => !wasTried(action)).map((action) => `not done: ${action}`),
+      ...[...expected].filter((action) => !wasTried(action)).map((action) => `not done: ${action}`),
     ];
   }
 }

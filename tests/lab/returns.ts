@@ -1,9 +1,9 @@
 /** What the stories of a master's return share: the files that a retirement edits, and what must be so afterwards. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { everyHost } from "../../lab/cluster.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
+import { declareMaster } from "./replacements.ts";
 import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 const editedPaths = [
@@ -36,7 +36,8 @@ export async function assertBack(host: string, stack: TestStack): Promise<void> 
   const name = `${host}.example.com`;
   const { output } = await runScriptOn(
     host,
-    `ls /etc/origin/node/pods/*.yaml; systemctl is-enabled origin-node; oc get node ${name} --no-headers`,
+    `ls /etc/origin/node/pods/*.yaml; systemctl is-enabled origin-node
+KUBECONFIG=/etc/origin/master/admin.kubeconfig oc get node ${name} --no-headers`,
   );
   assert.match(output, /^\S+apiserver\.yaml\n\S+controller\.yaml\n\S+etcd\.yaml\nenabled\n\S+ +Ready /);
   const server = `master${host.slice(-1)}`;
@@ -64,12 +65,7 @@ export async function bringBack(host: string, stack: TestStack): Promise<void> {
   const { masters } = (await stack.outputs()) as { masters: string[] };
   const stay = masters.map((name) => name.split(".")[0] ?? name);
   const apis = await apiProcessesOn(stay);
-  stack.edit((text) =>
-    text.replace(
-      "  openshift-masters:masters:\n",
-      `$&    ${host}.example.com: { address: ${everyHost[host] ?? ""} }\n`,
-    ),
-  );
+  declareMaster(stack, host);
   await besideClients(`${host} comes back`, stay, async () => {
     const ran = await stack.upInBrief();
     assertSucceeded(ran);

@@ -79,8 +79,8 @@ export async function unpackMaster(
 /** Prints what becomes of a connection to each port. */
 export const knockScript = (address: string, ports: readonly number[]): string =>
   sh`for port in ${ports.map(String)}; do
-  said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1)
-  case $?:$said in 0:*) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
+  said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1) && said=open
+  case $said in open) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
 done`;
 
 /** A member that the others cannot reach would count against the quorum: the way is proved before etcd is touched. */

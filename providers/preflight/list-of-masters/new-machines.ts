@@ -89,7 +89,9 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
               `the old ${name} had ${countedNoun(otherPackages.length, "more package")}: ${firstOfList(otherPackages, 5)}; packages.txt of its archive lists all`,
             ]),
       ],
-      left: [`reboot ${name} when it suits: only then are its settings of NetworkManager and sysctl in force`],
+      left: [
+        `on ${name}: its SELinux booleans, root's kubeconfig, and a reboot when it suits, which puts its settings of NetworkManager and sysctl in force (docs/replace.md)`,
+      ],
     },
   ]);
 }

@@ -1,0 +1,60 @@
+/** What the stories of a master's replacement share. */
+import assert from "node:assert/strict";
+import { everyHost, qualifiedName } from "../../lab/cluster.ts";
+import { newMachineFor } from "../../lab/new-machine.ts";
+import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
+
+/** Links as a kubelet and openshift-ansible make them, and a file that describes the hardware. */
+export async function furnish(host: string): Promise<void> {
+  const script = `set -e; cd /etc/origin
+mkdir -p node/certificates generated-configs/a /etc/sysconfig/network-scripts
+cp node/server.key node/certificates/kubelet-client-2026.pem && chown 12:34 node/certificates/*
+ln -s /etc/origin/node/certificates/kubelet-client-2026.pem node/certificates/kubelet-client-current.pem
+ln master/master.server.key generated-configs/a/
+echo HWADDR=52:54:00:00:00:01 >/etc/sysconfig/network-scripts/ifcfg-eth0`;
+  assertSucceeded(await runScriptOn(host, script));
+}
+
+/** Type, mode, owner, links and content of what makes it a master, without what a return edits or keeps. */
+export async function masterFilesOn(host: string): Promise<string> {
+  const script = `find /etc/origin /etc/etcd /usr/local/bin/master-exec /etc/systemd/system/origin-node.service \\
+  ! -name etcd.conf ! -name '*.before-*' ! -name disabled \\( -type f -printf '%p %m %U:%G %n ' -execdir sha256sum {} \\; \\
+  -o -printf '%p %y %m %U:%G %l\\n' \\) | sort`;
+  const { output } = await runScriptOn(host, script);
+  assert.match(output, /kubelet-client-current\.pem l /);
+  return output;
+}
+
+export const machineRisk = (host: string, id: string): string =>
+  `machine-changed:${qualifiedName(host)}:${id.slice(0, 12)}`;
+
+export async function pullImageOn(host: string): Promise<void> {
+  assertSucceeded(await runScriptOn(host, "docker pull localhost/lab/pod:v1"));
+}
+
+/** An empty machine that is trusted and lacks nothing. @returns the risk that confirms it */
+export async function readyMachineFor(host: string): Promise<string> {
+  const { machineId, trustHostKey } = await newMachineFor(host);
+  trustHostKey();
+  await pullImageOn(host);
+  return machineRisk(host, machineId);
+}
+
+export const declareMaster = (stack: TestStack, host: string): TestStack =>
+  stack.edit((text) =>
+    text.replace(
+      "  openshift-masters:masters:\n",
+      `$&    ${qualifiedName(host)}: { address: ${everyHost[host] ?? ""} }\n`,
+    ),
+  );
+
+/** Both haproxies have these masters and no other, UP; and NO_PROXY has them on each. */
+export async function assertServing(masters: readonly string[]): Promise<void> {
+  const rows = masters.map((host) => `master${host.slice(-1)},UP\n`).join("");
+  const stats = "curl -s 'http://127.0.0.1:9000/;csv' | grep ^atomic-openshift-api,master | cut -d, -f2,18 | sort";
+  for (const balancer of ["lb-0", "lb-1"]) assert.equal((await runScriptOn(balancer, stats)).output, rows, balancer);
+  for (const host of masters) {
+    const { output } = await runScriptOn(host, "grep ^NO_PROXY= /etc/origin/master/master.env");
+    assert.deepEqual(output.match(/master-\d/g)?.toSorted(), masters, host);
+  }
+}

@@ -1,0 +1,223 @@
+/** An empty machine and a master's archive: tar's own archives, put back through a throw-away sshd below a folder. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { appendFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { once } from "node:events";
+import { after, before, describe, it } from "node:test";
+import type { ArchiveEntry } from "../../providers/archive/archive-entries.ts";
+import { hashFile, manifestPath } from "../../providers/archive/remote/local-archive.ts";
+import { plainTar } from "../../providers/archive/remote/open-archive.ts";
+import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
+import type { LookAccess } from "../../providers/change/look-access.ts";
+import type { MasterArchive } from "../../providers/master-return/facts.ts";
+import { knockScript, unpackMaster } from "../../providers/master-return/new-machine/apply.ts";
+import { type MachineSeen, lookAtNewMachine } from "../../providers/master-return/new-machine/look.ts";
+import { machineLacks, machineProbe } from "../../providers/master-return/new-machine/needs.ts";
+import { masterFacts } from "../../providers/openshift/master/facts.ts";
+import type { CommandOptions, RemoteHost } from "../../providers/remote/host/host.ts";
+import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { changeWithout, probed, sha256OfText } from "../change/world.ts";
+import { type Sshd, startSshd } from "../remote/sshd.ts";
+
+const top = realpathSync(mkdtempSync(join(tmpdir(), "new-machine-")));
+const machine = "0123456789abcdef0123456789abcdef";
+const defaults = changeWithout(3, []).settings;
+const settings = { ...defaults, backup: { ...defaults.backup, directory: join(top, "backup") } };
+let sshd: Sshd;
+let connections: Connections;
+before(async () => {
+  sshd = await startSshd();
+  connections = new Connections(sshd.settings());
+});
+after(async () => {
+  await connections.close();
+  await sshd.stop();
+  rmSync(top, { recursive: true, force: true });
+});
+
+const shell = (script: string, cwd = top): string => execFileSync("sh", ["-ec", script], { cwd, encoding: "utf8" });
+const pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+const oldMaster = `put() { mkdir -p "$(dirname "$1")"; printf '%s\\n' "\${2:-$1}" >"$1"; }
+for file in etc/origin/master/master-config.yaml etc/origin/master/a.key etc/origin/node/pods/etcd.yaml etc/sysconfig/docker \\
+  etc/sysconfig/network-scripts/ifcfg-eth0 etc/pki/entitlement/a.pem etc/pki/ca-trust/source/anchors/a.crt srv/audit/policy \\
+  etc/origin/node/certificates/client-2026.pem etc/systemd/system/origin-node.service usr/local/bin/master-restart; do put $file; done
+put etc/origin/node/pods/apiserver.yaml 'spec:
+  containers:
+  - image: r/cp:v3.11
+  volumes: [{hostPath: {path: /etc/pki}}, {hostPath: {path: /srv/audit/}}]'
+put etc/origin/master/ca.crt '# the authority
+${pem}'
+put packages.txt origin-node-3.11.0-1.el7.x86_64
+chmod 600 etc/origin/master/a.key; chmod 500 usr/local/bin/master-restart; chmod 700 etc/origin
+ln etc/origin/master/a.key etc/origin/master/b.key; ln -s client-2026.pem etc/origin/node/certificates/client-current.pem`;
+
+async function archived(name: string, year: number, more = ""): Promise<string> {
+  const [archive, tree] = [join(top, name, `${year}.tar.gz`), mkdtempSync(join(top, "tree-"))];
+  mkdirSync(join(top, name), { recursive: true });
+  const names = "etc/origin etc/sysconfig etc/pki srv/audit etc/systemd/system/* usr/local/bin/*";
+  const paths = shell(`${oldMaster}\n${more}\nls -d ${names} 2>/dev/null || :`, tree).trim().split("\n");
+  shell(`tar --sort=name -czf ${archive} packages.txt ${paths.join(" ")}`, tree);
+  const entries: ArchiveEntry[] = [];
+  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  const about = {
+    host: name,
+    machineId: "ab",
+    takenAt: `${year}-01-01T00:00:00.000Z`,
+    paths: paths.map((path) => `/${path}`),
+  };
+  writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive), entries }));
+  return archive;
+}
+
+/** On a machine that has no file, no package of OpenShift and no image. */
+function seenOn(name: string): Promise<MachineSeen> {
+  const absent = Array.from({ length: 99 }, (_, n) => `${n} absent\n`).join("");
+  const ask = (_script: string, { stdin }: CommandOptions) =>
+    Promise.resolve({ stdout: stdin ? absent : probed({ packages: "bash-4.2-1.x86_64\n", images: "" }) });
+  const session = { settings, archive: top } as LookAccess;
+  return lookAtNewMachine(session, { name, ask } as unknown as RemoteHost, masterFacts(probed({})));
+}
+
+async function archiveFor(name: string): Promise<MasterArchive> {
+  const { archive } = await seenOn(name);
+  return "unknown" in archive ? assert.fail(archive.unknown) : archive;
+}
+
+describe("the archive", () => {
+  it("is the newest whole one; the machine is judged by what it will have", async () => {
+    await archived("a", 2023);
+    const newest = await archived("a", 2024);
+    appendFileSync(await archived("a", 2025), "altered");
+    await archived("a", 2026, "rm etc/origin/node/pods/apiserver.yaml");
+    const { archive, passedOver, lacks } = await archiveFor("a");
+    assert.equal(archive, newest);
+    assert.match(passedOver.join(), /^\S+2025\.tar\.gz is not what was backed up/);
+    assert.deepEqual(
+      [lacks.packages, lacks.images],
+      ["yum install origin-node-3.11.0-1.el7.x86_64", ["docker pull r/cp:v3.11"]],
+    );
+    const { facts } = await seenOn("a");
+    assert.deepEqual([facts.disabledPods, facts.nodeService?.unit], [["apiserver.yaml", "etcd.yaml"], "origin-node"]);
+    assert.equal(facts.trust.openshift[1], sha256OfText(pem));
+  });
+
+  const cases: [string, string | undefined, RegExp][] = [
+    ["none", undefined, /has no whole archive of it/],
+    [
+      "older",
+      "rm -r etc/systemd usr",
+      /lacks the node's unit or \/usr\/local\/bin\/master-restart, as all do that a release before 0\.8\.0/,
+    ],
+    [
+      "atomic",
+      "echo WorkingDirectory=/var/lib/containers/atomic/node.0 >etc/systemd/system/origin-node.service",
+      /is of an Atomic Host/,
+    ],
+    [
+      "linked",
+      "ln etc/pki/entitlement/a.pem srv/audit/x",
+      /srv\/audit\/x\S* is a hard link to a file that is not put back/,
+    ],
+  ];
+  for (const [name, more, says] of cases)
+    it(`will not do: ${name}`, async () => {
+      if (more !== undefined) await archived(name, 2025, more);
+      assert.match(JSON.stringify((await seenOn(name)).archive), says);
+    });
+});
+
+describe("putting it back", () => {
+  const listing = "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd";
+
+  async function emptyMachine(name: string) {
+    await archived(name, 2025);
+    const [root, due] = [mkdtempSync(join(top, "root-")), await archiveFor(name)];
+    shell(
+      `mkdir -p etc/sysconfig srv usr var; echo ${machine} >etc/machine-id; echo packaged >etc/sysconfig/docker; chmod 644 etc/machine-id`,
+      root,
+    );
+    const host = connections.host({ name, address: "127.0.0.1" });
+    return { root, unpack: (id: string) => unpackMaster(host, due, { settings, machine: id, run: "1-a", root }) };
+  }
+
+  it("gives modes and links, the manifests disabled, and nothing of the old hardware; twice is the same", async () => {
+    const { root, unpack } = await emptyMachine("b");
+    await unpack(machine);
+    const first = shell(listing, root);
+    assert.deepEqual(
+      first
+        .replaceAll(/ 6[46]4 1 $| $/gm, "")
+        .trim()
+        .split("\n"),
+      [
+        "./etc/machine-id",
+        "./etc/origin/master/a.key 600 2",
+        "./etc/origin/master/b.key 600 2",
+        "./etc/origin/master/ca.crt",
+        "./etc/origin/master/master-config.yaml",
+        "./etc/origin/node/certificates/client-2026.pem",
+        "./etc/origin/node/certificates/client-current.pem 777 1 client-2026.pem",
+        "./etc/origin/node/pods/disabled/apiserver.yaml",
+        "./etc/origin/node/pods/disabled/etcd.yaml",
+        "./etc/pki/ca-trust/source/anchors/a.crt",
+        "./etc/sysconfig/docker",
+        "./etc/sysconfig/docker.before-restore-1-a 600 1",
+        "./etc/systemd/system/origin-node.service",
+        "./srv/audit/policy",
+        "./usr/local/bin/master-restart 500 1",
+        "etc/origin 700",
+        "var/lib/etcd 700",
+      ],
+    );
+    await unpack(machine);
+    assert.equal(shell(listing, root), first);
+  });
+
+  it("another machine gets nothing", async () => {
+    const { root, unpack } = await emptyMachine("c");
+    await assert.rejects(unpack("f".repeat(32)), /gets no files: its machine id is 0123/);
+    assert.equal(shell("ls etc", root), "machine-id\nsysconfig\n");
+  });
+});
+
+describe("packages and images", () => {
+  const lacksOn = (tools: string, listed: string) =>
+    machineLacks(shell(`${tools}\n${machineProbe(["r/a:1", "r/b:1"]).replaceAll("timeout 20 ", "")}`), listed, [
+      "r/a:1",
+      "r/b:1",
+    ]);
+
+  it("OpenShift's in the same version, what it calls in any; the rest is only told", () => {
+    const tools = `rpm() { printf '%s\\n' atomic-openshift-node-3.11.43-1.git.0.el7.x86_64 docker-1.13.1-209.el7.x86_64; }
+docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
+    const listed =
+      "atomic-openshift-node-3.11.784-1.git.0.el7.x86_64\r\ndocker-1.13.1-75.el7.x86_64\nflannel-0.7.1-4.el7.x86_64\nkernel-3.10.0-1.el7.x86_64\nkernel-3.10.0-2.el7.x86_64\n$(reboot)-1-1\n";
+    assert.deepEqual(lacksOn(tools, listed), {
+      packages: "yum install atomic-openshift-node-3.11.784-1.git.0.el7.x86_64 flannel",
+      images: ["docker pull r/b:1"],
+      otherPackages: ["kernel"],
+    });
+  });
+
+  it("cri-o is asked where it runs, and dpkg where rpm has nothing", () => {
+    const { packages, images } = lacksOn(
+      `rpm() { :; }; crictl() { [ "$2" = r/b:1 ]; }; systemctl() { :; }`,
+      "cri-o\t1.11\ndash\t0.1\n",
+    );
+    assert.deepEqual([packages, images], ["apt-get install cri-o", ["crictl pull r/a:1"]]);
+  });
+
+  it("an answer that was cut off is none", () => assert.throws(() => machineLacks("", "", []), /did not list/));
+});
+
+it("a port that answers is told from one that is free", async () => {
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as { port: number };
+  assert.equal(shell(knockScript("127.0.0.1", [port])), `${port} open\n`);
+  await once(server.close(), "close");
+  assert.equal(shell(knockScript("127.0.0.1", [port])), `${port} free\n`);
+});

@@ -11,15 +11,15 @@ interface Member {
   readonly peerUrl: string;
 }
 
-const masterConfig = "/etc/origin/master/master-config.yaml";
+const configOfMaster = "/etc/origin/master/master-config.yaml";
 const addressOf = (host: string): string => everyHost[host] ?? "";
-const clientUrl = (name: string): string => `https://${name}:2379`;
+const memberUrl = (name: string): string => `https://${name}:2379`;
 
 const etcdctlOn = (host: string, ...words: string[]): Promise<string> =>
   runInHost(
     host,
     'ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key "$@"',
-    `--endpoints=${clientUrl(addressOf(host))}`,
+    `--endpoints=${memberUrl(addressOf(host))}`,
     ...words,
   );
 const ocOn = (host: string, ...words: string[]): Promise<string> =>
@@ -47,7 +47,7 @@ const editFile = (path: string, change: (text: string) => string): void =>
 /** A master-config.yaml with this masterCount, and with what `change` makes of its etcdClientInfo.urls. */
 function scaledConfig(text: string, masterCount: number, change: (urls: string[]) => string[]): string {
   const list = /^(etcdClientInfo:\n(?: .*\n)*? +urls:\n)((?:( +- ).*\n)+)/m;
-  if (!list.test(text)) throw new Failed(`${masterConfig} has no list etcdClientInfo.urls.`);
+  if (!list.test(text)) throw new Failed(`${configOfMaster} has no list etcdClientInfo.urls.`);
   return text
     .replace(list, (_all, head: string, items: string, dash: string) => {
       const urls = items
@@ -85,10 +85,10 @@ function fitTree(tree: string, members: readonly Member[], own: Member, masterCo
   );
   // flannel is set up with the node, before the host has a member
   editFile(join(tree, "etc/sysconfig/flanneld"), (text) =>
-    text.replace(/^(FLANNEL_ETCD_ENDPOINTS=).*/m, `$1${members.map(({ name }) => clientUrl(name)).join()}`),
+    text.replace(/^(FLANNEL_ETCD_ENDPOINTS=).*/m, `$1${members.map(({ name }) => memberUrl(name)).join()}`),
   );
-  editFile(join(tree, masterConfig), (text) =>
-    scaledConfig(text, masterCount, () => all.map(({ name }) => clientUrl(name))),
+  editFile(join(tree, configOfMaster), (text) =>
+    scaledConfig(text, masterCount, () => all.map(({ name }) => memberUrl(name))),
   );
 }
 
@@ -108,7 +108,7 @@ const untilApiIsReady = (host: string): Promise<void> =>
 
 /** Restarts the API more than a second after its configuration was written, so that whole seconds tell the order. */
 async function restartApi(host: string): Promise<void> {
-  await runInHost(host, 'until [ "$(date +%s)" -ge $(($(stat -c %Y "$1") + 2)) ]; do sleep 0.2; done', masterConfig);
+  await runInHost(host, 'until [ "$(date +%s)" -ge $(($(stat -c %Y "$1") + 2)) ]; do sleep 0.2; done', configOfMaster);
   // a master on a new machine need not have the script
   await runInHost(host, readFileSync(join(import.meta.dirname, "files/master-restart"), "utf8"), "api");
   await untilApiIsReady(host);
@@ -176,9 +176,9 @@ export async function scaleUpMaster(): Promise<string> {
   await untilLabHas(`the member of ${added} is healthy`, () => etcdctlOn(added, "endpoint", "health").then(() => true));
   await untilApiIsReady(added);
   for (const host of masters) {
-    const text = await runInHost(host, 'cat "$1"', masterConfig);
-    const scaled = scaledConfig(text, masterCount, (urls) => [...urls, clientUrl(name)]);
-    await runInHost(host, 'printf %s "$2" >"$1"', masterConfig, scaled);
+    const text = await runInHost(host, 'cat "$1"', configOfMaster);
+    const scaled = scaledConfig(text, masterCount, (urls) => [...urls, memberUrl(name)]);
+    await runInHost(host, 'printf %s "$2" >"$1"', configOfMaster, scaled);
   }
   for (const host of masters) await restartApi(host);
   await untilClusterHas(added, [...masters, added]);

@@ -12,7 +12,7 @@ import { loadBalancerPool } from "../load-balancer-pool/resource.ts";
 import { serviceEndpoints } from "../service-endpoints/resource.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
-import { removeLostMember, restoreMaster, takeOutUntilReady } from "./new-machine/apply.ts";
+import { putMasterOnMachine, removeLostMember, takeOutUntilReady } from "./new-machine/apply.ts";
 import { planReturn, returnInBrief } from "./plan.ts";
 
 export const masterReturn = {
@@ -25,7 +25,7 @@ export const masterReturn = {
   brief: returnInBrief,
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
-    "restore-master": { apply: restoreMaster, changes: "host", patience: 60 },
+    "restore-master": { apply: putMasterOnMachine, changes: "host", patience: 60 },
     "take-out": { apply: takeOutUntilReady },
     "remove-lost-member": { apply: removeLostMember },
     "start-node-service": { apply: startNodeService },

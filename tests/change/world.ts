@@ -629,7 +629,8 @@ const joinedMemberId = "1234567890abcdef";
 function joined(world: World, { host, joining, through }: Step<"join-member">): World {
   const added = withEtcd(world, ({ members }) => {
     const [like] = members;
-    const id = members.find(({ peerURLs }) => peerURLs.join() === joining.peerURLs.join())?.id ?? joinedMemberId;
+    const unused = members.some(({ id }) => id === joinedMemberId) ? "fedcba0987654321" : joinedMemberId;
+    const id = members.find(({ peerURLs }) => peerURLs.join() === joining.peerURLs.join())?.id ?? unused;
     const member = like && { ...like, id, name: joining.name, peerURLs: [...joining.peerURLs], started: true };
     return { members: [...members.filter((other) => other.id !== id), ...(member ? [member] : [])] };
   });

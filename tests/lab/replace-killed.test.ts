@@ -9,13 +9,13 @@ import { assertServing, declareMaster, furnish, masterFilesOn, readyMachineFor }
 import { assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, changeNetworkOf, memberIdsOn } from "./stack.ts";
 
-const masters = ["master-0", "master-1", "master-2"];
+const three = ["master-0", "master-1", "master-2"];
 const balancersAndNode = ["lb-0", "lb-1", "node-0"];
 let stack: TestStack;
 
 test("a firewall ends the run before etcd is touched; then a kill within each kind of step", async () => {
   await resetLab({ masters: 3 });
-  for (const host of masters) await furnish(host);
+  for (const host of three) await furnish(host);
   stack = await TestStack.create("replace-killed", 3);
   assertSucceeded(await stack.up());
   const stay = ["master-0", "master-1"];
@@ -31,14 +31,16 @@ test("a firewall ends the run before etcd is touched; then a kill within each ki
     assert.match((await stack.up()).output, /does not get through to master-2\S+ \(192\.168\.55\.13\) on port 2380: /);
     assert.deepEqual(await memberIdsOn("master-0"), members);
     firewall("del");
-    for (const kind of ["start-node-service", "take-out", "remove-lost-member", "join-member", "enable-manifest"])
+    await stack.killedBy("MasterReturn:start-node-service:in:kill-engine");
+    await stack.killedBy("MasterReturn:take-out:after:kill-engine");
+    for (const kind of ["remove-lost-member", "join-member", "enable-manifest"])
       await stack.killedBy(`MasterReturn:${kind}:in:kill-engine`);
     await stack.killedBy("MasterReturn:restore-node:after:kill-engine");
     assertSucceeded(await stack.up());
   });
   assert.deepEqual(await editedFilesOn([...stay, ...balancersAndNode]), files);
   assert.equal(await masterFilesOn("master-2"), own);
-  await assertMembers(masters, masters);
+  await assertMembers(three, three);
   await assertBack("master-2", stack);
   await assertNothingToDo(stack);
 });
@@ -54,7 +56,7 @@ test("the first master is retired while it is dead, and comes back on an empty m
     assertSucceeded(await stack.up());
   });
   assert.deepEqual(await editedFilesOn([...stay, ...balancersAndNode]), files);
-  await assertMembers(masters, masters);
+  await assertMembers(three, three);
   await assertBack("master-0", stack);
   await assertNothingToDo(stack);
 });

@@ -1,14 +1,16 @@
 /** A master is replaced, on an imaginary cluster: by an empty machine at its address, or by one that was scaled up. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { isStillDue } from "../../providers/change/read-back.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { World } from "../../providers/change/world.ts";
 import { filterKeys, mapValues } from "../../providers/collections.ts";
+import { refusalOfUnshownEdit, shownFiles } from "../../providers/lifecycle/outcome.ts";
 import type { MasterArchive } from "../../providers/master-return/facts.ts";
 import { type Unknown, ifReachable } from "../../providers/openshift/host/facts.ts";
 import {
-  flanneldText,
   fileFactsOf,
+  flanneldText,
   haproxyText,
   healthyWorld,
   inventoryOfFile,
@@ -17,7 +19,9 @@ import {
   masterEnvText,
   mastersOf,
   memberIdOf,
+  probedAt,
   settingsWith,
+  sha256OfText,
   unreachable,
   withCluster,
   withEtcd,
@@ -313,7 +317,7 @@ describe("a master was scaled up, without the load balancers", () => {
     assert.deepEqual(textsIn(stack.world, ""), textsIn(healthyWorld(4), ""));
     assert.deepEqual((await done(stack)).updated, []);
     const whole = declare(await adopted(), [m0, m1, m2, m3]);
-    whole.world = healthyWorld(4);
+    whole.world = withMaster(healthyWorld(4), m0, { configChanged: probedAt });
     assert.deepEqual(kindsOf((await done(whole)).steps), ["backup", "snapshot"]);
   });
 
@@ -329,6 +333,18 @@ describe("a master was scaled up, without the load balancers", () => {
     assert.deepEqual(hostsOf("restart-master"), [m1, m2, m3]);
     assert.deepEqual(hostsOf("restart-flannel"), [m1, m2, m3, node0]);
     assert.deepEqual(textsIn(stack.world, m0), await textsWithout(m0));
+  });
+
+  it("both edits of haproxy's file are among those that were shown, the second on what the first writes", async () => {
+    const stack = declare(await scaledUp(), [m0, m1, m3]);
+    const edits = (await done(stack)).steps.filter((step) => step.do === "balance").filter(({ host }) => host === lb0);
+    const [first, second] = edits.flatMap((step) => step.edits);
+    assert.equal(second?.before.sha256, sha256OfText(first?.after ?? ""));
+    for (const step of edits) assert.equal(refusalOfUnshownEdit(step, { files: shownFiles(edits) }), undefined);
+    assert.deepEqual(
+      edits.map((step) => isStillDue(step, edits.slice(1))),
+      [false, true],
+    );
   });
 
   it("in place of a dead one: that leaves the pools with the first reload", async () => {

@@ -65,7 +65,10 @@ const nodeNamed = ({ cluster }: World, name: string) => ifReachable(cluster)?.no
 const configOf = ({ hosts }: World, name: string): string => ifReachable(hosts[name])?.files.masterConfig?.text ?? "";
 
 /** Every file, but for the etcd.conf of the one that joins. */
-const filesIn = ({ hosts, balancers, nodes, inventory }: World, back: string): object => ({
+const filesIn = (
+  { hosts, balancers, nodes, inventory }: World,
+  back: string,
+): Record<"hosts" | "balancers" | "nodes" | "inventory", unknown> => ({
   hosts: mapValues(hosts, (facts, name) => ({ ...ifReachable(facts)?.files, ...(name === back && { etcdConf: "" }) })),
   balancers: mapValues(balancers, (facts) => ifReachable(facts)?.config.files.map(({ text }) => text)),
   nodes: mapValues(nodes, (facts) => ifReachable(facts)?.flanneldFile),
@@ -226,6 +229,16 @@ describe("a retired master's line is put back", () => {
     assert.equal(nodeNamed(other.world, m0), undefined);
     await done(withoutMember(stack));
     assert.deepEqual(ifReachable(stack.world.hosts[m3])?.pods.toSorted(), ["apiserver.yaml", "controller.yaml"]);
+  });
+
+  it("then another is retired and comes back, with no run in between", async () => {
+    const stack = await declaredAgain();
+    await done(stack);
+    await done(declare(stack, 4, m0));
+    const { change } = await done(declare(stack, 4));
+    assert.deepEqual(Object.keys(change?.returns ?? {}), [m0]);
+    assert.deepEqual(filesIn(stack.world, m0).balancers, filesIn(healthyWorld(4), m0).balancers);
+    assert.deepEqual((await done(stack)).steps, []);
   });
 
   it("with `etcd: false` it comes back without a member", async () => {

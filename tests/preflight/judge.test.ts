@@ -569,11 +569,9 @@ describe("every reason at once", () => {
 });
 
 describe("the direction", () => {
-  it("added and removed in one change", () => {
+  it("a master that works is added, and another removed, in one change", () => {
     const { world, change } = removalPlanOf(4, [0]);
-    refused(refusals(withMaster(world, master(1), { authority: holdsAll }), change, mastersOf(3)), [
-      /^masters are added \(master-3\.example\.com\) and removed \(master-0\.example\.com\) in one change: do one, `pulumi up`, then the other$/,
-    ]);
+    assert.deepEqual(refusals(withMaster(world, master(1), { authority: holdsAll }), change, mastersOf(3)), []);
   });
   it("another address of the same name", () => {
     const { world, change } = removalPlanOf(4, []);
@@ -585,7 +583,6 @@ describe("the direction", () => {
     const { world, change } = removalPlanOf(4, []);
     const moved = { ...change, stays: { ...change.stays, ...asMasters({ [master(1)]: "192.168.55.99" }) } };
     refused(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
-      /^masters are added \(master-3\.example\.com\) and removed \(gone\.example\.com\) in one change: /,
       /^the address of master-1\.example\.com changes from 192\.168\.55\.12 to 192\.168\.55\.99: /,
       /if only SSH uses that one, write `master-1\.example\.com: \{ address: 192\.168\.55\.12, sshAddress: 192\.168\.55\.99 \}`$/,
     ]);
@@ -686,7 +683,7 @@ describe("adoption", () => {
       fifth,
     );
     refused(found, [
-      /^master-4\.example\.com is declared and is not a member of etcd: scale up with openshift-ansible first, then `pulumi up` adopts it; or, if its member was removed on purpose, write `etcd: false` into its line/,
+      /^master-4\.example\.com is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without \[lb\] \(docs\/replace\.md\), then `pulumi up` adopts it; or, if its member was removed on purpose, write `etcd: false` into its line/,
       /^etcd on master-4\.example\.com cannot be asked/,
       /master-4.*has no Node object/,
       /192\.168\.55\.22 is not among the addresses/,

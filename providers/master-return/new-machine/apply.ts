@@ -17,7 +17,7 @@ import { entriesToRestore, hasApiManifest, manifestPaths } from "./files.ts";
 import { differencesOn } from "./look.ts";
 import { type FirstStart, losingMember } from "./plan.ts";
 
-export async function restoreMaster(context: StepContext, step: Step<"restore-master">): Promise<void> {
+export async function putMasterOnMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
   const { session, change } = context;
   await unpackMaster(hostOfChange(context, step.host), step, {
     settings: change.settings,

@@ -42,9 +42,13 @@ const masterOwnPaths: readonly string[] = [
   ...installedPaths,
 ];
 
-/** Static pods mount these, and every machine has its own. */
-const machineOwnPath =
-  /^\/(?:etc(?:\/(?:pki|ssl|localtime|hosts|resolv\.conf|sysconfig))?|var(?:\/lib(?:\/origin)?)?)$/;
+/** A static pod may mount these, and every machine has its own. */
+const machineOwnPaths: readonly string[] = [
+  ...["/etc", "/var", "/var/lib", "/var/lib/origin"],
+  ..."pki ssl localtime hosts hostname machine-id resolv.conf sysconfig ssh fstab passwd group shadow"
+    .split(" ")
+    .map((name) => `/etc/${name}`),
+];
 
 /** Files of an archive by their absolute paths. */
 export type ArchivedTexts = ReadonlyMap<string, FileFacts>;
@@ -55,7 +59,7 @@ export const manifestsIn = (texts: ArchivedTexts): string[] =>
 /** What of the archive is put back, absolute. */
 export function pathsToRestore(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const archived = new Set(entries.map(({ path }) => `/${path}`));
-  const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineOwnPath.test(path));
+  const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineOwnPaths.includes(path));
   return [...masterOwnPaths, ...pathsBeyond(masterOwnPaths, mounted)].filter((path) => archived.has(path));
 }
 

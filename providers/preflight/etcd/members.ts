@@ -121,7 +121,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
     if (membersFitting(name, change, list).length === 0)
       yield new Refusal(
         "member-missing",
-        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, then \`pulumi up\` adopts it; or, ${ifNoMemberIsMeant(name, world, change)}`,
+        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${ifNoMemberIsMeant(name, world, change)}`,
         { about: name },
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();

@@ -28,13 +28,18 @@ export function judgeAdoptions(
   );
   // a master that comes back has plans of its own for the same files
   if (Object.keys(returning).length > 0) return { adopts: [], begunAdoptions: candidates };
-  const adopts = candidates.length > 0 && isIncomplete(world, change, candidates) ? candidates : [];
+  const isBegun = candidates.some((name) => begunAdoptions.includes(name));
+  const adopts = candidates.length > 0 && isIncomplete(world, change, candidates, isBegun) ? candidates : [];
   return { adopts, begunAdoptions: isOpen ? candidates : adopts };
 }
 
-/** Doubt counts as yes. A server that is out of its pools may be an administrator's doing. */
-function isIncomplete(world: World, change: Change, adopts: readonly string[]): boolean {
+/**
+ * Doubt counts as yes. A server that is out of its pools may be an administrator's doing, and so may a restart that is
+ * due before any run has edited a file.
+ */
+function isIncomplete(world: World, change: Change, adopts: readonly string[], isBegun: boolean): boolean {
   const alone = { ...change, leaves: {}, joins: [], adopts };
-  const isLacking = (step: Step): boolean => step.do !== "put-back";
+  const isLacking = ({ do: what }: Step): boolean =>
+    isBegun ? what !== "put-back" : ["edit", "balance"].includes(what);
   return clusterPlans(change).some((plan) => unlessRefused(() => plan(world, alone))?.some(isLacking) ?? true);
 }

@@ -88,10 +88,15 @@ export function judgeReturns(
   const isServing = (name: string): boolean => ifReachable(world.hosts[name])?.readiness.ready === true;
   const isLate = (name: string): boolean => isBegun(name) && isNodeRestored(name, world, all);
   const isDue = isAnythingDue(world, all, isBegun);
-  const returning = filterKeys(candidates, (name, { wasOut }) => {
-    if (isLate(name)) return isDue && isAlone && isServing(name);
-    return isBegun(name) || wasOut || (isDue && (isAlone || !isServing(name)));
-  });
+  const early = filterKeys(
+    candidates,
+    (name, { wasOut }) => !isLate(name) && (isBegun(name) || wasOut || (isDue && (isAlone || !isServing(name)))),
+  );
+  // one that is back counts among those that stay while another comes: what is due then is the other's
+  const returning =
+    Object.keys(early).length > 0
+      ? early
+      : filterKeys(candidates, (name) => isLate(name) && isDue && isAlone && isServing(name));
   return {
     returning,
     begunReturns: filterKeys(candidates, (name) => name in returning || (isBegun(name) && (isOpen || isDue))),

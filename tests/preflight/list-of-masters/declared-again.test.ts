@@ -45,7 +45,7 @@ describe("the line of a retired master is put back with another address", () => 
   for (const [what, world] of worlds)
     it(what, () =>
       assert.deepEqual(judged(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
-        `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/return.md)`,
+        `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
       ]),
     );
   it("an earlier release retired it, and kept no time", () =>

@@ -69,7 +69,7 @@ describe("it was retired since", () => {
     const { refusals } = judge(retiredWorld, changeWithout(4, []), four);
     assert.ok(
       refusals.includes(
-        `${m3} is declared and is not a member of etcd: scale up with openshift-ansible first, then \`pulumi up\` adopts it; or, as its API's manifest is in disabled/ like that of a retired master, delete its line`,
+        `${m3} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, as its API's manifest is in disabled/ like that of a retired master, delete its line`,
       ),
       refusals.join("\n"),
     );

@@ -272,7 +272,10 @@ export class CachedLooks {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(withRole(change.leaves, "node"));
     const probe = clusterProbe(leaving, nodeNames(leaving, change));
-    for (const [name, address] of Object.entries(withRole(change.stays, "master"))) {
+    const staying = withRole(change.stays, "master");
+    // whether the only master stays or comes back may not be judged yet
+    const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
+    for (const [name, address] of Object.entries(masters)) {
       last = await this.#probe(name, address, probe, clusterFacts);
       if (isReachable(last) && last.unknown.length === 0) return last;
     }

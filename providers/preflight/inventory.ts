@@ -1,4 +1,7 @@
-/** The inventory must be understood and list every master that is adopted with the cluster or for another. All else gives notes. */
+/**
+ * The inventory must be understood and list every master that is adopted with the cluster or for another. All else
+ * gives notes.
+ */
 import { notesOnReturn } from "../ansible-inventory/plan-return.ts";
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";

@@ -1,4 +1,7 @@
-/** Replacements that are killed and hindered: on an empty machine, after a retirement too, and in place of a dead master. */
+/**
+ * Replacements that are killed and hindered: on an empty machine, after a retirement too, and in place of a dead
+ * master.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";

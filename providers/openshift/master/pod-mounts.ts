@@ -1,4 +1,7 @@
-/** The files that a master's static pods mount, and their images. Manifests are not trusted: only plain absolute paths count. */
+/**
+ * The files that a master's static pods mount, and their images. Manifests are not trusted: only plain absolute paths
+ * count.
+ */
 import { parseAllDocuments } from "yaml";
 import { escapeControls } from "../../text/quote.ts";
 

@@ -26,13 +26,29 @@ export function labHosts(masters: number, shape: readonly Shape[] = []): LabHost
   const apart = Object.entries(etcdOnlyHosts).filter(([name]) => members.includes(name));
   return { ...otherHosts, ...chosen, ...Object.fromEntries(apart) };
 }
-export const everyHost: LabHosts = { ...labHosts(masterAddresses.length), ...etcdOnlyHosts };
+
+/** The nodes with a real kubelet, which `addNodes` starts. */
+export const realNodeHosts: LabHosts = {
+  "infra-0": "192.168.55.35",
+  "infra-1": "192.168.55.36",
+  "node-1": "192.168.55.32",
+  "node-2": "192.168.55.33",
+};
+/** The hosts whose kubelet is simulated: node-0, which every lab has, and seven that `addNodes` starts. */
+export const simulatedNodeHosts: LabHosts = {
+  "node-0": otherHosts["node-0"],
+  ...Object.fromEntries([3, 4, 5, 6, 7, 8, 9].map((n) => [`node-${n}`, `192.168.55.${50 + n}`])),
+};
+export const workerHosts: LabHosts = { ...realNodeHosts, ...simulatedNodeHosts };
+
+export const everyHost: LabHosts = { ...labHosts(masterAddresses.length), ...etcdOnlyHosts, ...workerHosts };
 
 /** `name=address`, as the scripts take hosts. */
 export const hostPairs = (hosts: LabHosts): string[] =>
   Object.entries(hosts).map(([name, address]) => `${name}=${address}`);
 
 export const isMasterName = (host: string): boolean => host.startsWith("master-");
+export const runsKubelet = (host: string): boolean => isMasterName(host) || host in realNodeHosts;
 /** The hosts of these that run a member of etcd. */
 export const etcdHostsIn = (hosts: LabHosts, shape: readonly Shape[]): string[] =>
   etcdHostsFor(Object.keys(hosts).filter(isMasterName), shape);
@@ -64,6 +80,8 @@ export const buildOutputs = {
   pki: cachedPath("pki", ...pkiFiles),
   /** The lab's own program: what 3.11 does and upstream does not. */
   openshift: cachedPath("openshift", ...openshiftSources),
+  /** The program of the router and of the application behind it, and its image. */
+  web: cachedPath("web", ...filesIn("web")),
   /** What a cluster of this kind looks like when all is well, ready to be started again. */
   golden: (kind: string): string =>
     cachedPath(

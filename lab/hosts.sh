@@ -1,6 +1,6 @@
 #!/bin/bash
 # The file tree of each host, put into its image before its first start: what openshift-ansible 3.11 leaves behind.
-# usage: hosts.sh TARGET PKI HOST=ADDRESS…   (LAB_GRACE: seconds an ending API has; LAB_ETCD: its version; LAB_SHAPE: what shapes.ts has; LAB_MEMBERS: who runs etcd; LAB_PROGRAMS: what it was brought)
+# usage: hosts.sh TARGET PKI HOST=ADDRESS…   (LAB_GRACE: seconds an ending API has; LAB_ETCD: its version; LAB_SHAPE: what shapes.ts has; LAB_MEMBERS: who runs etcd; LAB_KUBELETS: who runs a kubelet; LAB_PROGRAMS: what it was brought)
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=$1 pki=$2
@@ -473,13 +473,21 @@ X
     mounts master-config=/etc/origin/master/ master-cloud-provider=/etc/origin/cloudprovider/ signature-import=/etc/containers/registries.d/ \
       kubelet-plugins=/usr/libexec/kubernetes/kubelet-plugins master-pki=/etc/pki host-localtime=/etc/localtime
   } >"$d/etc/origin/node/pods/controller.yaml"
-  node "$m"
+  node "$m" master
   flannel "$m"
   for file in oc master-exec master-restart; do install -m 755 "$here/files/$file" "$d/usr/local/bin/$file"; done
   install -m 644 "$here/files/lab-container" "$d/usr/local/lib/lab-container"
 }
 
-node() { # the kubelet of a master, under the node service's name
+worker() {
+  local d=$target/$1
+  flannel "$1"
+  case " ${LAB_KUBELETS-} " in *" $1 "*) ;; *) return ;; esac
+  mkdir -p "$d"/etc/{origin/node/pods,containerd,dnsmasq.d,cni/net.d} "$d"/var/lib/origin "$d"/usr/local/sbin
+  node "$1" node
+}
+
+node() { # HOST ROLE: a kubelet, under the node service's name
   local d=$target/$1 i=${ip[$1]} f n=$target/$1/etc/origin/node c=node
   f=$(called "$1")
   ! has short-names || c=short-node
@@ -545,7 +553,7 @@ After=docker.service containerd.service network.target
 Wants=docker.service containerd.service
 [Service]
 ExecStartPre=/usr/local/sbin/lab-node-pre
-ExecStart=/usr/local/sbin/lab-kubelet --config=/etc/origin/node/node-config.yaml --kubeconfig=/etc/origin/node/node.kubeconfig --hostname-override=$f --node-ip=$i --root-dir=/var/lib/origin/openshift.local.volumes --container-runtime=remote --container-runtime-endpoint=unix:///run/containerd/containerd.sock --node-labels=openshift.io/role=master --v=1
+ExecStart=/usr/local/sbin/lab-kubelet --config=/etc/origin/node/node-config.yaml --kubeconfig=/etc/origin/node/node.kubeconfig --hostname-override=$f --node-ip=$i --root-dir=/var/lib/origin/openshift.local.volumes --container-runtime=remote --container-runtime-endpoint=unix:///run/containerd/containerd.sock --node-labels=openshift.io/role=$2 --v=1
 KillMode=process
 Restart=always
 RestartSec=5s
@@ -562,6 +570,6 @@ for h in "${hosts[@]}"; do
     master-*) master "$h" ;;
     etcd-*) etcd "$h"; etcd_service "$h" ;;
     lb-*) balancer "$h" ;;
-    node-*) flannel "$h" ;;
+    node-* | infra-*) worker "$h" ;;
   esac
 done

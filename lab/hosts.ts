@@ -13,6 +13,7 @@ import {
   isMasterName,
   labNetwork,
   qualifiedName,
+  runsKubelet,
   sshAddress,
   sshNetwork,
   stateFolder,
@@ -38,6 +39,7 @@ export const writeTrees = (
       LAB_PROGRAMS: broughtPrograms(programs).join(),
       LAB_SHAPE: shape.join(),
       LAB_MEMBERS: etcdHostsIn(hosts, shape).join(" "),
+      LAB_KUBELETS: Object.keys(hosts).filter(runsKubelet).join(" "),
     },
   });
 
@@ -115,7 +117,7 @@ async function startHost(
   { data, hasPodImage = true }: HostContents,
 ): Promise<void> {
   const volumes = await programVolumes(host, programs);
-  if (isMasterName(host)) {
+  if (runsKubelet(host)) {
     const containerd = join(stateFolder, host, "containerd");
     mkdirSync(containerd, { recursive: true });
     if (hasPodImage)

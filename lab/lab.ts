@@ -1,6 +1,7 @@
 /**
  * `npm run lab -- up [--masters 3..7] [--etcd 3.2.32|3.3.25|3.4] [--shape NAME,…] [--programs FOLDER] [--grace SECONDS]
- * | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | status | ssh <host> [command…] | env`
+ * | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status
+ * | ssh <host> [command…] | env`
  */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -10,12 +11,22 @@ import { engine, hasEngine } from "../tools/engine.ts";
 import { Failed } from "../tools/needs.ts";
 import { main, showProgress, withProgress } from "../tools/say.ts";
 import { buildLab } from "./build.ts";
-import { type LabHosts, labHosts, domain, everyHost, isMasterName, sshAddress, workFolder } from "./cluster.ts";
+import {
+  type LabHosts,
+  labHosts,
+  domain,
+  everyHost,
+  isMasterName,
+  sshAddress,
+  workFolder,
+  workerHosts,
+} from "./cluster.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { makeFirstState, firstStateFolder } from "./golden.ts";
 import { isHealthy, lookAtLab, waitHealthy } from "./health.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
 import { loseMachine, newMachineFor } from "./new-machine.ts";
+import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
 import { takeLab, useLab } from "./one-user.ts";
 import { type EtcdVersion, etcdVersions, programsIn, versionsScript } from "./programs.ts";
 import { scaleUpMaster } from "./scale-up.ts";
@@ -100,10 +111,19 @@ function etcdVersion(text: string): EtcdVersion {
   return found;
 }
 
+/** Adds the worker nodes unless they are there, and simulates kubelets until the command is ended. */
+async function keepNodes(): Promise<never> {
+  await useLab(async () =>
+    hasAddedNodes() ? simulateWorkers() : withProgress("twelve nodes, a router and an application", addNodes),
+  );
+  showProgress("eight of the twelve nodes are simulated, and Ready for as long as this runs; Ctrl-C ends it");
+  return new Promise<never>(() => undefined);
+}
+
 async function showStatus(): Promise<number> {
   const { shape = [], etcd = "3.2.32" } = savedOptions();
   const hosts = labHostsSoFar();
-  for (const [host, address] of Object.entries(hosts)) {
+  for (const [host, address] of Object.entries({ ...hosts, ...(hasAddedNodes() ? workerHosts : {}) })) {
     const runs = await hostExists(host);
     console.log(`${host}.${domain}\t${address}\t${runs ? "running" : "not running"}`);
     if (runs) process.stdout.write(await podman("exec", containerName(host), "sh", "-c", versionsScript(host, etcd)));
@@ -193,6 +213,8 @@ async function labCommand(): Promise<number> {
       showProgress(`${added}.${domain} is a master; neither the load balancers nor the stack know it`);
       return 0;
     }
+    case "nodes":
+      return keepNodes();
     case "status":
       return showStatus();
     case "env":
@@ -201,7 +223,7 @@ async function labCommand(): Promise<number> {
       return 0;
     default:
       throw new Failed(
-        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | status | ssh <host> [command…] | env`,
+        `usage: npm run lab -- up [--masters 3..7] [--etcd ${etcdVersions.join("|")}] [--shape ${labShapes.join(",")}] [--programs FOLDER] [--grace SECONDS] | down | reset | etcdctl32 | lose <master> | new-machine <master> | scale-up | nodes | status | ssh <host> [command…] | env`,
       );
   }
 }

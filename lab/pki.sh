@@ -9,11 +9,12 @@ rm -rf --one-file-system "$part"
 mkdir -p "$part"
 cd "$part"
 declare -A ip
-hosts=() masters=() balancers=() members=()
+hosts=() masters=() balancers=() members=() workers=()
 for pair in "$@"; do
   name=${pair%%=*} ip[${pair%%=*}]=${pair#*=}
   hosts+=("$name")
   case $name in master-*) masters+=("$name") members+=("$name") ;; etcd-*) members+=("$name") ;; lb-*) balancers+=("$name") ;; esac
+  case $name in node-* | infra-*) workers+=("$name") ;; esac
 done
 domain=example.com
 
@@ -110,6 +111,15 @@ for m in "${masters[@]}"; do
   cert "$m/short-node" ca "/O=system:nodes/CN=system:node:$m" serverAuth,clientAuth "IP:$i,DNS:$m"
   kubeconfig "$m/short-node.kubeconfig" "$m/short-node" "https://lb-0.$domain:8443"
 done
+for w in "${workers[@]}"; do
+  i=${ip[$w]} f=$w.$domain
+  mkdir -p "$w"
+  # flannel's client of etcd has the same file name as on a master
+  etcd_cert "$w/master.etcd-client" "/CN=$f" clientAuth "IP:$i,DNS:$f"
+  cert "$w/node" ca "/O=system:nodes/CN=system:node:$f" serverAuth,clientAuth "IP:$i,DNS:$f"
+  kubeconfig "$w/node.kubeconfig" "$w/node" "https://lb-0.$domain:8443"
+done
+cert router ca "/CN=*.apps.$domain" serverAuth "DNS:*.apps.$domain"
 ssh-keygen -q -t ed25519 -N '' -C lab -f id_ed25519
 for h in "${hosts[@]}"; do ssh-keygen -q -t ed25519 -N '' -C "root@$h" -f "hostkey-$h"; done
 find . -name '*.csr' -not -name 'master.etcd-client.csr' -delete

@@ -4,7 +4,7 @@ import { accessSync, constants, existsSync, readdirSync, statSync } from "node:f
 import { basename, join, resolve } from "node:path";
 import { goBuild } from "../tools/go-build.ts";
 import { Failed, runTogether } from "../tools/needs.ts";
-import { buildOutputs, isMasterName } from "./cluster.ts";
+import { buildOutputs, isMasterName, runsKubelet } from "./cluster.ts";
 import { type OldEtcd, etcdFrom, hasOldEtcd, isOldEtcd, makeSoonestEtcd32, oldEtcd } from "./etcd32.ts";
 import { kubernetes, kubernetesFolder } from "./kubernetes.ts";
 
@@ -96,12 +96,8 @@ export async function programVolumes(host: string, programs: Programs): Promise<
   const { etcd, folder } = programs;
   const given = broughtPrograms(programs);
   const files = [
-    ...(isMasterName(host)
-      ? [
-          [kubernetesFolder(), "/opt/lab/bin"],
-          [buildOutputs.openshift, "/opt/lab/openshift"],
-        ]
-      : []),
+    ...(runsKubelet(host) ? [[kubernetesFolder(), "/opt/lab/bin"]] : []),
+    ...(isMasterName(host) ? [[buildOutputs.openshift, "/opt/lab/openshift"]] : []),
     ...(mayRunEtcd(host) && isOldEtcd(etcd) ? await etcdVolumes(etcd, given) : []),
   ];
   const others = given.flatMap((name) => {

@@ -4,7 +4,16 @@ import { join } from "node:path";
 import { Failed } from "../tools/needs.ts";
 import { type LabHosts, everyHost, isMasterName, labHosts, qualifiedName, stateFolder } from "./cluster.ts";
 import { hostExists, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
-import { knownHostsText, labHostsSoFar, labKindOf, saveMastersSoFar, savedOptions, stackFiles } from "./stack.ts";
+import {
+  editLabFile,
+  knownHostsText,
+  labHostsSoFar,
+  labKindOf,
+  saveMastersSoFar,
+  savedOptions,
+  stackFiles,
+  withLineInGroup,
+} from "./stack.ts";
 
 interface Member {
   readonly name: string;
@@ -41,9 +50,6 @@ async function membersSeenBy(host: string): Promise<Member[]> {
     .toSorted((left, right) => left.name.localeCompare(right.name));
 }
 
-const editFile = (path: string, change: (text: string) => string): void =>
-  writeFileSync(path, change(readFileSync(path, "utf8")));
-
 /** A master-config.yaml with this masterCount, and with what `change` makes of its etcdClientInfo.urls. */
 function scaledConfig(text: string, masterCount: number, change: (urls: string[]) => string[]): string {
   const list = /^(etcdClientInfo:\n(?: .*\n)*? +urls:\n)((?:( +- ).*\n)+)/m;
@@ -64,30 +70,20 @@ function scaledConfig(text: string, masterCount: number, change: (urls: string[]
     .replace(/^( +masterCount:).*/m, `$1 ${masterCount}`);
 }
 
-/** The inventory with `line` after the last host of a group. */
-function withHostLine(inventory: string, group: string, line: string): string {
-  const lines = inventory.split("\n");
-  const start = lines.indexOf(`[${group}]`);
-  if (start < 0) throw new Failed(`${stackFiles.inventory} has no group [${group}].`);
-  const next = lines.findIndex((text, place) => place > start && text.startsWith("["));
-  const last = lines.slice(0, next < 0 ? undefined : next).findLastIndex((text) => /^[^#;\s]/.test(text));
-  return lines.toSpliced(last + 1, 0, line).join("\n");
-}
-
 /** Fits the new host's tree to a cluster that runs already, with these members. */
 function fitTree(tree: string, members: readonly Member[], own: Member, masterCount: number): void {
   const all = [...members, own];
   const cluster = all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
-  editFile(join(tree, "etc/etcd/etcd.conf"), (text) =>
+  editLabFile(join(tree, "etc/etcd/etcd.conf"), (text) =>
     text
       .replace(/^(ETCD_INITIAL_CLUSTER=).*/m, `$1${cluster}`)
       .replace(/^(ETCD_INITIAL_CLUSTER_STATE=).*/m, "$1existing"),
   );
   // flannel is set up with the node, before the host has a member
-  editFile(join(tree, "etc/sysconfig/flanneld"), (text) =>
+  editLabFile(join(tree, "etc/sysconfig/flanneld"), (text) =>
     text.replace(/^(FLANNEL_ETCD_ENDPOINTS=).*/m, `$1${members.map(({ name }) => memberUrl(name)).join()}`),
   );
-  editFile(join(tree, configOfMaster), (text) =>
+  editLabFile(join(tree, configOfMaster), (text) =>
     scaledConfig(text, masterCount, () => all.map(({ name }) => memberUrl(name))),
   );
 }
@@ -133,7 +129,7 @@ function introduceMaster(host: string): void {
   appendFileSync(stackFiles.knownHosts, knownHostsText({ [host]: addressOf(host) }));
   const lines = { masters: name, etcd: name, nodes: `${name} openshift_node_group_name='node-config-master'` };
   for (const [group, line] of Object.entries(lines))
-    editFile(stackFiles.inventory, (text) => withHostLine(text, group, line));
+    editLabFile(stackFiles.inventory, (text) => withLineInGroup(text, group, line));
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
+import { Failed } from "../tools/needs.ts";
 import type { LabKind } from "./golden.ts";
 import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
 import type { Shape } from "./shapes.ts";
@@ -108,6 +109,19 @@ export const knownHostsText = (hosts: LabHosts): string =>
 export function knownHostLine(host: string, address: string, keyFile: string): string {
   const [type, key] = readFileSync(keyFile, "utf8").split(" ");
   return `${qualifiedName(host)},${host},${address} ${type ?? ""} ${key ?? ""}\n`;
+}
+
+export const editLabFile = (path: string, change: (text: string) => string): void =>
+  writeFileSync(path, change(readFileSync(path, "utf8")));
+
+/** The inventory with `line` after the last host of a group. */
+export function withLineInGroup(inventory: string, group: string, line: string): string {
+  const lines = inventory.split("\n");
+  const start = lines.indexOf(`[${group}]`);
+  if (start < 0) throw new Failed(`${stackFiles.inventory} has no group [${group}].`);
+  const next = lines.findIndex((text, place) => place > start && text.startsWith("["));
+  const last = lines.slice(0, next < 0 ? undefined : next).findLastIndex((text) => /^[^#;\s]/.test(text));
+  return lines.toSpliced(last + 1, 0, line).join("\n");
 }
 
 const hostNamesWhere = (hosts: LabHosts, wanted: (host: string) => boolean): string[] =>

@@ -1,0 +1,76 @@
+/** Clients of the application: requests through both load balancers and the routers, on ports 80 and 443. */
+import { type IncomingMessage, get as getPlain } from "node:http";
+import { get as getSecure } from "node:https";
+import { text } from "node:stream/consumers";
+import { labPkiFile } from "./cluster-api.ts";
+import { domain, everyHost } from "./cluster.ts";
+
+export interface RouteLoadResult {
+  readonly requests: number;
+  /** One line for each failed request, with its time, load balancer, port and cause. */
+  readonly failed: readonly string[];
+  /** The number of answers by the Node of the router, and by that of the application's pod. */
+  readonly answeredBy: Readonly<Record<string, number>>;
+}
+
+export interface RunningRouteLoad {
+  /** Waits for the requests under way, and tells what became of all. */
+  stop(): Promise<RouteLoadResult>;
+}
+
+/** Each load balancer with each of its ports for the routers. */
+export const routeEntrances: readonly { readonly balancer: string; readonly port: 80 | 443 }[] = [
+  "lb-0",
+  "lb-1",
+].flatMap((balancer) => ([80, 443] as const).map((port) => ({ balancer, port })));
+
+const routeName = `shop.apps.${domain}`;
+/** A busy machine is not buried under more requests than these at a time. */
+const mostPending = 100;
+
+/**
+ * Sends one request on a new connection, and never repeats it.
+ * @returns the Nodes of the router and of the application's pod that answered
+ */
+export async function askRoute(balancer: string, port: 80 | 443): Promise<string[]> {
+  const signal = AbortSignal.timeout(15_000);
+  const options = { host: everyHost[balancer], port, headers: { host: routeName }, agent: false, signal };
+  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const asked =
+      port === 80
+        ? getPlain(options, resolve)
+        : getSecure({ ...options, ca: labPkiFile("ca.crt"), servername: routeName }, resolve);
+    asked.on("error", reject);
+  });
+  const body = await text(answer);
+  if (answer.statusCode !== 200) throw new Error(`HTTP ${answer.statusCode ?? 0}`);
+  return [String(answer.headers["x-router"]), body];
+}
+
+/** @param every milliseconds between two requests to one port of one load balancer */
+export function startRouteLoad(every = 200): RunningRouteLoad {
+  const result = { requests: 0, failed: [] as string[], answeredBy: {} as Record<string, number> };
+  const pending = new Set<Promise<void>>();
+  const ask = async (balancer: string, port: 80 | 443): Promise<void> => {
+    result.requests += 1;
+    try {
+      for (const node of await askRoute(balancer, port)) result.answeredBy[node] = (result.answeredBy[node] ?? 0) + 1;
+    } catch (error) {
+      result.failed.push(`${new Date().toISOString()} ${balancer}:${port}: ${String(error)}`);
+    }
+  };
+  const timer = setInterval(() => {
+    if (pending.size >= mostPending) return;
+    for (const { balancer, port } of routeEntrances) {
+      const request: Promise<void> = ask(balancer, port).finally(() => pending.delete(request));
+      pending.add(request);
+    }
+  }, every);
+  return {
+    stop: async (): Promise<RouteLoadResult> => {
+      clearInterval(timer);
+      await Promise.all(pending);
+      return result;
+    },
+  };
+}

@@ -1,0 +1,109 @@
+/** Stands in for kubelets: their Nodes stay Ready, pods that are bound to them run, and deleted pods end. */
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type LabPodObject, askLabApi, hasReadyCondition, openLabApi } from "./cluster-api.ts";
+
+export interface SimulatedNode {
+  readonly name: string;
+  readonly address: string;
+  readonly machineId: string;
+}
+
+export interface NodeSimulator {
+  /** Ends the heartbeats; the controllers mark the Nodes as not ready 40 s later. */
+  stop(): Promise<void>;
+}
+
+/** The label whose value, `real` or `simulated`, tells a worker node's kind of kubelet. */
+export const kubeletLabel = "lab.example.com/kubelet";
+
+const heartbeatSeconds = 10;
+const watchSeconds = 15;
+const resources = { cpu: "4", memory: "16Gi", pods: "250" };
+const now = (): string => new Date().toISOString().replace(/\.\d+/, "");
+const readyCondition = (): object => ({
+  type: "Ready",
+  status: "True",
+  reason: "KubeletReady",
+  message: "kubelet is posting ready status",
+  lastHeartbeatTime: now(),
+});
+
+/** Creates the Node, as a kubelet does at its first start. */
+export async function registerSimulatedNode({ name, address, machineId }: SimulatedNode): Promise<void> {
+  const labels = { "kubernetes.io/hostname": name, "node-role.kubernetes.io/compute": "true" };
+  await askLabApi("POST", "/api/v1/nodes", {
+    metadata: { name, labels: { ...labels, [kubeletLabel]: "simulated" } },
+    status: {
+      addresses: [
+        { type: "InternalIP", address },
+        { type: "Hostname", address: name },
+      ],
+      capacity: resources,
+      allocatable: resources,
+      conditions: [{ ...readyCondition(), lastTransitionTime: now() }],
+      nodeInfo: { machineID: machineId, operatingSystem: "linux", architecture: "amd64" },
+    },
+  });
+}
+
+/** A patch fails for a Node that was deleted, and so never brings it back. */
+const sendHeartbeat = (node: string): Promise<unknown> =>
+  askLabApi("PATCH", `/api/v1/nodes/${node}/status`, { status: { conditions: [readyCondition()] } });
+
+async function tendPod(pod: LabPodObject): Promise<void> {
+  const { name, namespace, uid, deletionTimestamp } = pod.metadata;
+  const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
+  if (deletionTimestamp !== undefined) {
+    await askLabApi("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } });
+    return;
+  }
+  if (hasReadyCondition(pod) || ["Succeeded", "Failed"].includes(pod.status.phase)) return;
+  const since = now();
+  const running = { ready: true, started: true, restartCount: 0, state: { running: { startedAt: since } } };
+  const types = ["Initialized", "ContainersReady", "Ready"];
+  await askLabApi("PATCH", `${path}/status`, {
+    status: {
+      phase: "Running",
+      startTime: since,
+      conditions: types.map((type) => ({ type, status: "True", lastTransitionTime: since })),
+      containerStatuses: pod.spec.containers.map(({ name, image }) => ({ name, image, ...running })),
+    },
+  });
+}
+
+/** Each watch begins with all pods, which repeats whatever failed during the one before. */
+async function watchPods(nodes: readonly string[], stopped: AbortSignal): Promise<void> {
+  const signal = AbortSignal.any([stopped, AbortSignal.timeout((watchSeconds + 5) * 1000)]);
+  const events = await openLabApi("GET", `/api/v1/pods?watch=true&timeoutSeconds=${watchSeconds}`, signal);
+  for await (const line of createInterface({ input: events })) {
+    const { type, object } = JSON.parse(line) as { type: string; object: LabPodObject };
+    if (["ADDED", "MODIFIED"].includes(type) && nodes.includes(object.spec.nodeName ?? ""))
+      await tendPod(object).catch(() => undefined);
+  }
+}
+
+/** Simulates the kubelets of those of these Nodes that exist; it outlasts an API that is away, and creates nothing. */
+export function simulateKubelets(nodes: readonly string[]): NodeSimulator {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const pause = (milliseconds: number): Promise<void> =>
+    sleep(milliseconds, undefined, { signal }).catch(() => undefined);
+  const beat = async (): Promise<void> => {
+    while (!signal.aborted)
+      await Promise.all([pause(heartbeatSeconds * 1000), Promise.allSettled(nodes.map(sendHeartbeat))]);
+  };
+  const tend = async (): Promise<void> => {
+    while (!signal.aborted)
+      await watchPods(nodes, signal)
+        .catch(() => undefined)
+        .then(() => pause(200));
+  };
+  const running = Promise.all([beat(), tend()]);
+  return {
+    stop: async (): Promise<void> => {
+      stopping.abort();
+      await running;
+    },
+  };
+}

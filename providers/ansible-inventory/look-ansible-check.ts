@@ -13,8 +13,10 @@ import {
   ansibleCheckInput,
   ansibleTimeout,
 } from "../openshift/inventory/ansible-check.ts";
+import { leavingNamesIn } from "../openshift/inventory/edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
 import { namesInInventory } from "../openshift/inventory/files.ts";
+import { groupsKeptWithEtcd } from "../openshift/inventory/model/leave-group.ts";
 import { encodeLike, originalBytes } from "../remote/host/files.ts";
 import type { ScriptRunner } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
@@ -42,7 +44,9 @@ export async function askAnsibleOn(machine: ScriptRunner, world: World, change: 
         inventory,
         hosts.filter((host) => host.onlyEtcd),
       );
-      return { ansible: await compareInAnsible(machine, inventory, out, { names, onlyEtcd, back: false }) };
+      const all = inventory.texts.read();
+      const keepsEtcd = { names: leavingNamesIn(all, hosts).keepsEtcd, groups: groupsKeptWithEtcd(all.resolved) };
+      return { ansible: await compareInAnsible(machine, inventory, out, { names, onlyEtcd, keepsEtcd, back: false }) };
     }
     const edits = planInventoryReturn(world, change).flatMap(editsOfStep);
     if (edits.length === 0) return {};

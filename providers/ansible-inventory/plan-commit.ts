@@ -1,8 +1,9 @@
 /** Plans the commits for `inventory.commit`: of this run's edits, and of those that an earlier run left open. */
+import { withNamesOfNodes } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { fileFromBytes } from "../openshift/host/facts.ts";
-import { asMasters } from "../openshift/host/roles.ts";
+import { addressesOf, asMasters, asNodes } from "../openshift/host/roles.ts";
 import type { FirstOfGroup, LeavingIdentity } from "../openshift/inventory/edit.ts";
 import {
   type InventoryFacts,
@@ -11,9 +12,12 @@ import {
   inventoryFiles,
 } from "../openshift/inventory/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory } from "../openshift/inventory/files.ts";
+import { declarationsOfName } from "../openshift/inventory/model/host-names.ts";
+import { groupsKeptWithEtcd } from "../openshift/inventory/model/leave-group.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
+import { firstOfList } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
-import { leavingIdentities } from "./leaving.ts";
+import { firstsWithout, leavingIdentities, mostInTitle } from "./leaving.ts";
 
 /** Uncommitted changes that we made: path → the hosts that they are about. */
 export type OwnChanges = ReadonlyMap<string, readonly string[]>;
@@ -46,13 +50,23 @@ export const ownChangesAmong = (
   );
 
 /** The change with all that ever left among those that leave. */
-export const withEarlierLeaving = (change: Change): Change => ({
-  ...change,
-  leaves: { ...change.membersOut, ...asMasters(change.retired ?? {}), ...change.leaves },
-});
+export function withEarlierLeaving(change: Change): Change {
+  const nodes = asNodes(addressesOf(change.nodesOut ?? {}));
+  return {
+    ...change,
+    leaves: { ...change.membersOut, ...nodes, ...asMasters(change.retired ?? {}), ...change.leaves },
+    called: withNamesOfNodes(change.called ?? {}, { ...change, leavingNodes: nodes }),
+  };
+}
 
-const isListed = (all: Inventories, host: LeavingIdentity): boolean =>
-  host.onlyEtcd ? hostsInGroupOrder(all, "etcd", [host]).length > 0 : namesInInventory(all, host).size > 0;
+/** The host is in a group that it leaves. */
+function isListed(all: Inventories, host: LeavingIdentity): boolean {
+  if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
+  const kept = host.keepsEtcd && groupsKeptWithEtcd(all.resolved);
+  return [...namesInInventory(all, host)].some((name) =>
+    declarationsOfName(all.inventory, name).some(({ group }) => kept?.has(group) !== true),
+  );
+}
 
 /** The files that differ from the commit only by the removal of retired hosts. */
 export function ownRemovals(inventory: InventoryFacts, change: Change, firsts: readonly FirstOfGroup[]): OwnChanges {
@@ -60,16 +74,12 @@ export function ownRemovals(inventory: InventoryFacts, change: Change, firsts: r
   const before = committedTexts(inventory);
   const ownChanges = unlessRefused(() => {
     const [then, now] = [before.read(), inventory.texts.read()];
-    const gone = leavingIdentities(withEarlierLeaving(change)).filter(
-      (host) => isListed(then, host) && !isListed(now, host),
-    );
+    const ever = withEarlierLeaving(change);
+    const gone = leavingIdentities(ever).filter((host) => isListed(then, host) && !isListed(now, host));
     if (gone.length === 0) return noOwnChanges;
-    const { edits } = before.edited(gone, firsts);
-    return ownChangesAmong(
-      inventory,
-      new Map(edits.map(({ path, text }) => [path, text])),
-      gone.map(({ name }) => name),
-    );
+    const names = gone.map(({ name }) => name);
+    const { edits } = before.edited(gone, firstsWithout(names, ever, firsts));
+    return ownChangesAmong(inventory, new Map(edits.map(({ path, text }) => [path, text])), names);
   });
   return ownChanges ?? noOwnChanges;
 }
@@ -122,7 +132,7 @@ export function commitSteps(
       do: "commit-inventory",
       host: "this machine",
       apart: true,
-      commit: { top, paths, message: `openshift-masters: ${names.join(", ")} ${what}\n\n${body}\n` },
+      commit: { top, paths, message: `openshift-masters: ${firstOfList(names, mostInTitle)} ${what}\n\n${body}\n` },
       title: `${top}: commit ${paths.join(", ")}`,
     };
   });

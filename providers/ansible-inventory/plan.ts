@@ -4,7 +4,6 @@ import { authorityDetails, keeperAfter } from "../certificate-authority/keeper.t
 import { nobodyEverLeft, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
-import { addressMatcher } from "../openshift/host/addresses.ts";
 import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { hasRole } from "../openshift/host/roles.ts";
@@ -19,11 +18,12 @@ import {
 } from "../openshift/inventory/facts.ts";
 import { joinInventories, namesInInventory } from "../openshift/inventory/files.ts";
 import type { InventoryCommit } from "../openshift/inventory/git.ts";
-import { ansibleHostIn } from "../openshift/inventory/model/host-names.ts";
+import { ansibleHostIn, anyHostMatcher } from "../openshift/inventory/model/host-names.ts";
 import { nothingBeside } from "../openshift/inventory/model/inventory.ts";
 import { editFolder } from "../openshift/inventory/strays.ts";
+import { firstOfList } from "../text/quote.ts";
 import { Refusal, Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
-import { leavingIdentities, leavingWholly, takingOut } from "./leaving.ts";
+import { firstsWithout, leavingIdentities, leavingWholly, mostInTitle, takingOut } from "./leaving.ts";
 import { type OwnChanges, commitSteps, ownRemovals, uncommittedRefusal, withEarlierLeaving } from "./plan-commit.ts";
 
 declare module "../change/step.ts" {
@@ -44,9 +44,9 @@ declare module "../change/step.ts" {
   }
 }
 
-/** Masters leave every group of the inventory, members `[etcd]`; the holders of the authorities are first in theirs. */
+/** Masters and nodes leave every group, members `[etcd]`; the holders of the authorities are first in theirs. */
 export const planInventory: Planner = (world, change) => {
-  if (nobodyEverLeft(change)) return [];
+  if (nobodyEverLeft(change) && change.nodesOut === undefined) return [];
   const { inventory } = world;
   if (!isReachable(inventory)) {
     if (nobodyLeaves(change)) return [];
@@ -115,22 +115,22 @@ function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<strin
   const all = texts.read();
   const byLines = joinInventories(all.files, nothingBeside);
   const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in change.stays));
-  return new Set(
-    leavingWholly(all, change).flatMap((host) => {
+  const leaving = leavingWholly(all, change);
+  const isLeaving = anyHostMatcher(leaving);
+  return new Set([
+    ...leaving.flatMap((host) => {
       const known = unlessRefused(() => namesInInventory(byLines, host));
-      const isHost = addressMatcher(host);
-      return [
-        ...[...namesInInventory(all, host)].filter((name) => known?.has(name) !== true),
-        ...unlisted.filter(([, variables]) => isHost(ansibleHostIn(variables))).map(([name]) => name),
-      ];
+      return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
     }),
-  );
+    ...unlisted.filter(([, variables]) => isLeaving(ansibleHostIn(variables))).map(([name]) => name),
+  ]);
 }
 
 function moveSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
-  const title = `${paths.join(", ")}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
-  return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title }];
+  const title = `${firstOfList(paths, mostInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
+  const more = paths.length > mostInTitle && { notes: [`the others: ${paths.slice(mostInTitle).join(", ")}`] };
+  return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title, ...more }];
 }
 
 function editSteps(inventory: InventoryFacts, world: World, change: Change): Step[] {
@@ -146,7 +146,11 @@ function editSteps(inventory: InventoryFacts, world: World, change: Change): Ste
 
 /** What the plan makes of the files. */
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
-  editFolder(inventory, leavingIdentities(change), authorityHolders(world, change));
+  editFolder(
+    inventory,
+    leavingIdentities(change),
+    firstsWithout(Object.keys(change.leaves), change, authorityHolders(world, change)),
+  );
 
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [

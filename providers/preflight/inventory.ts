@@ -2,12 +2,14 @@
  * The inventory must be understood and list every master that is adopted with the cluster or for another. All else
  * gives notes.
  */
+import { leavesAsNode } from "../ansible-inventory/leaving.ts";
 import { notesOnReturn } from "../ansible-inventory/plan-return.ts";
 import { editedInventory, varsOfLeaving } from "../ansible-inventory/plan.ts";
 import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
-import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
+import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { allWithRole, leavingMasters, stayingMasters, undeclaredLeaving } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryPlace } from "../openshift/inventory/facts.ts";
@@ -48,7 +50,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     });
   const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
   const ofAnsible = ansibleNotes(world).map(there);
-  const hidden = unlessRefused(() => hiddenHostNotes(texts.read(), change, before ?? {})) ?? [];
+  const hidden = unlessRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // where they may hide a host, its refusal or note names the unread files too
   const routine = [
     ...unread.map(there),
@@ -86,12 +88,32 @@ function* notesBesideInventory(inventory: InventoryFacts, world: World, change: 
   for (const path of inventory.scripts ?? [])
     yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
   if (!nobodyLeaves(change)) yield* unlessRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
-  for (const path of change.settings.inventory.moveHostVars ? [] : varsPaths)
-    yield `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`;
-  for (const { path, lines } of named)
-    if (!isLeavingVars(path))
-      yield `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`;
+  yield* firstNotes(
+    (change.settings.inventory.moveHostVars ? [] : varsPaths).map(
+      (path) =>
+        `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`,
+    ),
+    "files or folders of host_vars belong to hosts that leave, and stay",
+  );
+  yield* firstNotes(
+    named
+      .filter(({ path }) => !isLeavingVars(path))
+      .map(
+        ({ path, lines }) =>
+          `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`,
+      ),
+    "files of variables name a host that leaves",
+  );
 }
+
+/** So many notes of one kind are told one by one. */
+const mostNotesOfKind = 10;
+
+/** @param others what the notes say that are only counted; they are at least two */
+const firstNotes = (notes: readonly string[], others: string): readonly string[] =>
+  notes.length <= mostNotesOfKind + 1
+    ? notes
+    : [...notes.slice(0, mostNotesOfKind), `${notes.length - mostNotesOfKind} more ${others}`];
 
 /** Backups and the like that bring hosts back with the next playbook. */
 function strayNotes(inventory: InventoryFacts): string[] {
@@ -112,28 +134,48 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
     ([group, { hosts }]) => group !== "ungrouped" && hosts.length === 0 && (groups.get(group)?.hosts.length ?? 0) > 0,
   );
   const hosts = allWithRole(change, "master");
+  const files = after.files.map(({ path, text }) => ({ path, text, mayName: wordFilter(text) }));
   const mentions = undeclaredLeaving(change).flatMap((name) => {
-    const { whole } = hostPatterns(name, identityOf(name, change).addresses, hosts);
-    return after.files.flatMap(({ path, text }) => {
+    const { addresses } = identityOf(name, change);
+    const { whole } = hostPatterns(name, addresses, hosts);
+    return files.flatMap(({ path, text, mayName }) => {
+      if (![name, ...addresses].some(mayName)) return [];
       const lines = linesNaming(text, whole);
       if (lines.length === 0) return [];
       return `${path} still names ${name} afterwards, in line ${firstOfList(lines.map(String), 10)}: look whether that is still right`;
     });
   });
-  return [...mentions, ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`)];
+  return [
+    ...firstNotes(mentions, "times the inventory still names a host that leaves"),
+    ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`),
+  ];
+}
+
+/** Rules out the names and IPv4 addresses that a text lacks, so that it is not searched once for each host. */
+function wordFilter(text: string): (word: string) => boolean {
+  const unescaped = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
+  const words = new Set(unescaped.match(/[\w.-]+/g)?.map(canonicalAddress));
+  return (word) => !/^[\w.-]*\w$/.test(word) || words.has(canonicalAddress(word));
 }
 
 /** A leaving host that the inventory has under no name may be hidden behind a template or in an unread file. */
-function hiddenHostNotes(all: Inventories, change: Change, before: HostAddresses): string[] {
-  const hidden = leavingMasters(change).filter(
-    (name) => name in before && namesInInventory(all, identityOf(name, change)).size === 0,
-  );
+function hiddenHostNotes(all: Inventories, world: World, change: Change, before: HostAddresses): string[] {
+  const hidden = [
+    ...leavingMasters(change).filter((name) => name in before),
+    ...Object.keys(change.leaves).filter((name) => leavesAsNode(name, change)),
+  ].filter((name) => namesInInventory(all, identityOf(name, change)).size === 0);
   if (hidden.length === 0) return [];
+  const note = (names: readonly string[], why: string): string =>
+    `the inventory has ${firstOfList(names, 10)} by no name or address, and ${why}`;
   const templated = templatedHosts(all.resolved);
   const template = `the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
-  return [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)].map(
-    (why) => `the inventory has ${hidden.join(", ")} by no name or address, and ${why}`,
-  );
+  const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)];
+  if (reasons.length > 0) return reasons.map((why) => note(hidden, why));
+  // the inventory is edited after the Node is deleted, so an earlier run may have taken out one that has none
+  const registered = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
+  const nodes = hidden.filter((name) => leavesAsNode(name, change) && registered.has(name));
+  const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";
+  return nodes.length === 0 ? [] : [note(nodes, remedy)];
 }
 
 function ansibleNotes({ ansible }: World): string[] {

@@ -14,7 +14,7 @@ import type { StepContext } from "../../providers/change/apply-context.ts";
 import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
-import { addressesOf } from "../../providers/openshift/host/roles.ts";
+import { addressesOf, asNodes } from "../../providers/openshift/host/roles.ts";
 import { inventoryFacts, inventoryProbe } from "../../providers/openshift/inventory/facts.ts";
 import { commitScript } from "../../providers/openshift/inventory/git.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
@@ -163,6 +163,33 @@ describe("an inventory in a git work tree", () => {
     await applySteps(steps);
     assert.match(message(), /^openshift-masters: master-3\.example\.com, master-2\.example\.com retired/);
     assert.equal(git("status", "--porcelain", "--", "hosts"), "");
+  });
+
+  it("a node that an earlier run took out under its Node's name is committed, when nobody leaves any more", async () => {
+    const nodesOut = { worker: { address: "192.0.2.9", node: "node-0.example.com" } };
+    const later: Change = { ...removalPlanOf(4, []).change, retired: {}, nodesOut };
+    const leaves = asNodes(addressesOf(nodesOut));
+    const steps = await planInTree(true, {
+      ...later,
+      leaves,
+      called: { worker: { node: "node-0.example.com", others: [] } },
+    });
+    assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
+    await applySteps(steps.slice(0, 1));
+    assert.deepEqual(await planInTree(true, later), steps.slice(1));
+    await applySteps(steps.slice(1));
+    assert.match(message(), /^openshift-masters: worker retired\n\n- .*hosts: take worker out of every group/);
+    assert.deepEqual(await planInTree(true, later), []);
+  });
+
+  it("so is one that has kept its member", async () => {
+    put("hosts", `${inventoryText(4)}both\n[etcd]\nboth\n`);
+    git("commit", "-q", "-m", "second", "hosts");
+    put("hosts", `${inventoryText(4)}[etcd]\nboth\n`);
+    const { change: rest } = removalPlanOf(4, []);
+    const both = { address: "192.0.2.9", roles: ["etcd"] } as const;
+    await applySteps(await planInTree(true, { ...rest, stays: { ...rest.stays, both }, nodesOut: { both } }));
+    assert.match(message(), /hosts: take both out of every group but \[etcd\]/);
   });
 
   describe("a master that is put back", () => {

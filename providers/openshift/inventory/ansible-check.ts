@@ -20,6 +20,8 @@ export interface ExpectedHosts {
   readonly back: boolean;
   /** Those among them that only leave `[etcd]`. */
   readonly onlyEtcd?: ReadonlySet<string>;
+  /** Those among them that stay hosts of etcd, and the groups that they keep for that. */
+  readonly keepsEtcd?: { readonly names: ReadonlySet<string>; readonly groups: ReadonlySet<string> };
 }
 
 /** Seconds for one answer. */
@@ -105,23 +107,25 @@ interface ListedGroup {
 function unexpectedDifference(
   before: AnsibleInventoryList,
   after: AnsibleInventoryList,
-  { names: hosts, back, onlyEtcd }: ExpectedHosts,
+  { names: hosts, back, onlyEtcd, keepsEtcd }: ExpectedHosts,
 ): string | undefined {
-  const kept = (names: readonly string[]) => names.filter((name) => !hosts.has(name) && name !== "ungrouped");
   if (back && countListings(after, hosts) <= countListings(before, hosts))
     return `${[...hosts].join(", ")} would not be there`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
     const [was, now] = [before.groups.get(name), after.groups.get(name)];
+    const stays = (host: string): boolean => keepsEtcd?.names.has(host) === true && keepsEtcd.groups.has(name);
     const there = (back ? was : now)?.hosts.find(
-      (host) => hosts.has(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
+      (host) => hosts.has(host) && !stays(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
     );
     if (there !== undefined && !back) return `${there} would still be in the group ${name}`;
     if (there !== undefined && now?.hosts.includes(there) !== true) return `${there} would leave the group ${name}`;
+    const kept = (names: readonly string[] = []): Set<string> =>
+      new Set(names.filter((item) => (!hosts.has(item) || stays(item)) && item !== "ungrouped"));
     for (const what of ["hosts", "children"] as const) {
-      const [old, other] = [kept(was?.[what] ?? []), kept(now?.[what] ?? [])];
-      const lost = old.find((item) => !other.includes(item));
+      const [old, other] = [kept(was?.[what]), kept(now?.[what])];
+      const lost = [...old].find((item) => !other.has(item));
       if (lost !== undefined) return `${lost} would leave the group ${name}`;
-      const added = other.find((item) => !old.includes(item));
+      const added = [...other].find((item) => !old.has(item));
       if (added !== undefined) return `${added} would join the group ${name}`;
     }
   }

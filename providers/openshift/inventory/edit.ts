@@ -1,6 +1,5 @@
 /** Takes hosts out of an inventory of one file or several, proves the edit over all of them, and puts names back. */
 import { Refusal } from "../../text/refusal.ts";
-import { addressMatcher } from "../host/addresses.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import { readInventory } from "./file.ts";
 import {
@@ -14,8 +13,9 @@ import {
 import { restoreToIni } from "./ini/restore.ts";
 import { proveEdit } from "./model/compare.ts";
 import { findMoveToFront } from "./model/first.ts";
+import { anyHostMatcher } from "./model/host-names.ts";
 import type { GroupPlace, InventoryForm } from "./model/inventory.ts";
-import { groupsOfEtcdAlone, proveLeftEtcd } from "./model/leave-group.ts";
+import { groupsKeptWithEtcd, groupsOfEtcdAlone, proveKeptEtcd, proveLeftEtcd } from "./model/leave-group.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
 /** A host that is to be the first of a group. */
@@ -27,6 +27,26 @@ export interface FirstOfGroup {
 export interface LeavingIdentity extends HostIdentity {
   /** It leaves `[etcd]`, and no other group. */
   readonly onlyEtcd?: true;
+  /** It leaves every group but `[etcd]`. */
+  readonly keepsEtcd?: true;
+}
+
+/** The inventory's names of the hosts that leave, by the groups that they leave. */
+export interface LeavingNames {
+  readonly wholly: ReadonlySet<string>;
+  readonly onlyEtcd: ReadonlySet<string>;
+  readonly keepsEtcd: ReadonlySet<string>;
+}
+
+/** A name that is not in `[etcd]` has nothing to keep there. @throws Refusal as `namesInInventory` does */
+export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
+  const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keepsEtcd: new Set<string>() };
+  for (const host of leaving)
+    for (const name of namesInInventory(all, host)) {
+      const keeps = host.keepsEtcd === true && all.resolved.hosts.get(name)?.groups.includes("etcd") === true;
+      names[host.onlyEtcd ? "onlyEtcd" : keeps ? "keepsEtcd" : "wholly"].add(name);
+    }
+  return names;
 }
 
 export interface InventoryEdit {
@@ -72,18 +92,9 @@ export function editInventories(
   leaving: readonly LeavingIdentity[],
   firsts: readonly FirstOfGroup[] = [],
 ): EditedInventories {
-  const namesOf = (onlyEtcd: boolean): Set<string> =>
-    new Set(
-      leaving.flatMap((host) => ((host.onlyEtcd ?? false) === onlyEtcd ? [...namesInInventory(before, host)] : [])),
-    );
-  const [names, partly] = [namesOf(false), namesOf(true)];
-  let after = outOfEtcd(
-    withFileTexts(
-      before,
-      before.files.map((file) => file.drop(names).text),
-    ),
-    partly,
-  );
+  const { wholly: names, onlyEtcd, keepsEtcd } = leavingNamesIn(before, leaving);
+  const partly = new Set([...onlyEtcd, ...keepsEtcd]);
+  let after = intoEtcdAlone(outOfEtcd(withoutNames(before, names), onlyEtcd), keepsEtcd);
   const dropped = after.files.map(({ text }) => text);
   const moved: (FirstOfGroup & { path: string })[] = [];
   for (const first of firsts) {
@@ -116,14 +127,14 @@ export function editInventories(
         { about: group },
       );
   }
-  const isIdentified = leaving.map((host) => addressMatcher(host));
+  const isIdentified = anyHostMatcher(leaving);
   const identifies = ({ path }: NamedText): boolean =>
     before.files.some(
       (file) =>
         file.path === path &&
         file.inventory.hosts.some(
           ({ name, variables }) =>
-            (names.has(name) || partly.has(name)) && (hasAddress(variables) || isIdentified.some((is) => is(name))),
+            (names.has(name) || partly.has(name)) && (hasAddress(variables) || isIdentified(name)),
         ),
     );
   const edits = after.files
@@ -141,14 +152,29 @@ export function editInventories(
 /** @throws Refusal when a name cannot leave `[etcd]` alone */
 function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
   if (names.size === 0) return before;
-  const groups = groupsOfEtcdAlone(before.resolved);
-  const after = withFileTexts(
-    before,
-    before.files.map((file) => file.drop(names, groups).text),
-  );
+  const after = withoutNames(before, names, groupsOfEtcdAlone(before.resolved));
   for (const name of names) proveLeftEtcd(before, after.resolved, name);
   return after;
 }
+
+/** @throws Refusal when a name cannot stay in `[etcd]` alone */
+function intoEtcdAlone(before: Inventories, names: ReadonlySet<string>): Inventories {
+  if (names.size === 0) return before;
+  const kept = groupsKeptWithEtcd(before.resolved);
+  const after = withoutNames(
+    before,
+    names,
+    new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group))),
+  );
+  for (const name of names) proveKeptEtcd(before.resolved, after.resolved, name);
+  return after;
+}
+
+const withoutNames = (now: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
+  withFileTexts(
+    now,
+    now.files.map((file) => file.drop(names, groups).text),
+  );
 
 const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
   variables.has("ansible_host") || variables.has("ansible_ssh_host");

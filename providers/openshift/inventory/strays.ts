@@ -2,16 +2,15 @@
  * Files of an inventory's folder that a bare Ansible passes over by their ending (`hosts.bak`, `masters.txt`), and that
  * openshift-ansible's playbooks read, since its own `ansible.cfg` has a shorter `inventory_ignore_extensions`.
  */
-import { escapeControls, quote } from "../../text/quote.ts";
+import { escapeControls, firstOfList, quote } from "../../text/quote.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
-import { addressMatcher } from "../host/addresses.ts";
 import type { EditedInventories, FileEdit, FirstOfGroup, LeavingIdentity } from "./edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
 import { readInventory } from "./file.ts";
 import { type NamedText, byAnsibleOrder, namesInInventory } from "./files.ts";
-import { ansibleHostIn } from "./model/host-names.ts";
+import { ansibleHostIn, anyHostMatcher } from "./model/host-names.ts";
 import { type HostDeclaration, LineRefusal, inventoryForm } from "./model/inventory.ts";
-import { groupsOfEtcdAlone } from "./model/leave-group.ts";
+import { groupsKeptWithEtcd, groupsOfEtcdAlone } from "./model/leave-group.ts";
 
 /** A backup stays what it is: somebody may want to go back to it. */
 const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
@@ -52,7 +51,10 @@ const strayRefusal = (files: readonly NamedText[], leaving: readonly LeavingIden
   const paths = files.map(({ path }) => path);
   return new Refusal(
     "stray-files",
-    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${leaving.map(({ name }) => name).join(", ")} up again${why}: rename ${paths.length === 1 ? "it" : "them"} so that neither reads ${paths.length === 1 ? "it" : "them"}, with \`${renameCommand(paths)}\``,
+    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${firstOfList(
+      leaving.map(({ name }) => name),
+      5,
+    )} up again${why}: rename ${paths.length === 1 ? "it" : "them"} so that neither reads ${paths.length === 1 ? "it" : "them"}, with \`${renameCommand(paths)}\``,
   );
 };
 
@@ -71,12 +73,26 @@ function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]):
   const { strays = [] } = facts;
   if (strays.length === 0 || hosts.length === 0) return [];
   const all = facts.texts.read();
-  const ofEtcd = groupsOfEtcdAlone(all.resolved);
-  const matchers = hosts.map((host) => {
-    const [names, is] = [namesInInventory(all, host), addressMatcher(host)];
+  const [ofEtcd, kept] = [groupsOfEtcdAlone(all.resolved), groupsKeptWithEtcd(all.resolved)];
+  const matcher = (some: readonly LeavingIdentity[], isLeft: (group: string) => boolean) => {
+    const [names, is] = [new Set(some.flatMap((host) => [...namesInInventory(all, host)])), anyHostMatcher(some)];
     return ({ name, variables, group }: HostDeclaration): boolean =>
-      (host.onlyEtcd !== true || ofEtcd.has(group)) && (names.has(name) || is(name) || is(ansibleHostIn(variables)));
-  });
+      isLeft(group) && (names.has(name) || is(name) || is(ansibleHostIn(variables)));
+  };
+  const matchers = [
+    matcher(
+      hosts.filter(({ onlyEtcd, keepsEtcd }) => !(onlyEtcd ?? keepsEtcd)),
+      () => true,
+    ),
+    matcher(
+      hosts.filter(({ onlyEtcd }) => onlyEtcd),
+      (group) => ofEtcd.has(group),
+    ),
+    matcher(
+      hosts.filter(({ keepsEtcd }) => keepsEtcd),
+      (group) => !kept.has(group),
+    ),
+  ];
   return strays.filter((file) => readAsAnsible(file).hosts.some((entry) => matchers.some((isMeant) => isMeant(entry))));
 }
 

@@ -1,8 +1,9 @@
 /** Under which names an inventory lists a host of the cluster. */
+import { groupBy } from "../../../collections.ts";
 import { Refusal } from "../../../text/refusal.ts";
-import { addressMatcher } from "../../host/addresses.ts";
+import { addressMatcher, canonicalAddress } from "../../host/addresses.ts";
 import type { HostIdentity } from "../../host/identity.ts";
-import type { Inventory, Variables } from "./inventory.ts";
+import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
 import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
 
 /**
@@ -13,19 +14,18 @@ import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve
  *   several: they are several machines behind one address.
  */
 export function namesOfHost(
-  { hosts }: Pick<Inventory, "hosts">,
+  inventory: Pick<Inventory, "hosts">,
   resolved: ResolvedInventory,
   host: HostIdentity,
 ): Set<string> {
   const aliases: { name: string; port: string; line: number; file: string | undefined }[] = [];
   const exact: string[] = [];
   const isHost = addressMatcher(host);
-  for (const [name, each] of resolved.hosts) {
+  for (const { name, each } of hostsCalledLike(resolved, host)) {
     if (isHost(name)) exact.push(name);
     if (!addressTexts(each).some((address) => isHost(pythonString(address)))) continue;
-    const declaration = hosts.findLast(
-      (entry) =>
-        entry.name === name && (entry.variables.has("ansible_host") || entry.variables.has("ansible_ssh_host")),
+    const declaration = declarationsOfName(inventory, name).findLast(
+      ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
     );
     const isFromHostVars = declaration === undefined && !isHost(ansibleHostIn(each.inherited));
     aliases.push({
@@ -51,6 +51,44 @@ export function namesOfHost(
   }
   return new Set([...exact, ...aliases.map(({ name }) => name)]);
 }
+
+interface ListedHost {
+  readonly name: string;
+  readonly each: ResolvedHost;
+  /** Its place among the inventory's hosts. */
+  readonly at: number;
+}
+
+// an inventory is gone through once, however many hosts are looked up in it
+const hostsByWord = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
+const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, readonly HostDeclaration[]>>();
+
+/** The hosts whose name or `ansible_host` is one of this host's, in the inventory's order. */
+function hostsCalledLike(resolved: ResolvedInventory, host: HostIdentity): ListedHost[] {
+  const index =
+    hostsByWord.get(resolved) ??
+    groupBy(
+      [...resolved.hosts].flatMap(([name, each], at) => {
+        const listed = { name, each, at };
+        return [name, ...addressTexts(each).map(pythonString)].map((word) => ({ word, listed }));
+      }),
+      ({ word }) => canonicalAddress(word),
+    );
+  hostsByWord.set(resolved, index);
+  const matches = [host.name, ...host.addresses].flatMap((word) => index.get(canonicalAddress(word)) ?? []);
+  return [...new Set(matches.map(({ listed }) => listed))].sort((a, b) => a.at - b.at);
+}
+
+/** The places that declare a name, in their order. */
+export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: string): readonly HostDeclaration[] {
+  const index = declarationsByName.get(hosts) ?? groupBy(hosts, (entry) => entry.name);
+  declarationsByName.set(hosts, index);
+  return index.get(name) ?? [];
+}
+
+/** Whether an address is that of one of these hosts. */
+export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: string) => boolean) =>
+  addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
 
 /** Empty where they have none. */
 export const ansibleHostIn = (variables: Variables): string =>

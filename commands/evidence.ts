@@ -3,7 +3,6 @@ import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import type { RecordedRun } from "../providers/remote/record/read.ts";
-import { whoLeaves } from "../providers/remote/record/show.ts";
 import { sha256Hex } from "../providers/text/sha256.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
 import { type JournalLines, linesOfRuns, proveRecord } from "./recorded-lines.ts";
@@ -28,8 +27,7 @@ export function evidenceOf(
   for (const run of runs.slice(0, runs.indexOf(chosen)).toReversed()) {
     // how one from the journals ended is not known
     const isOver = run.end?.result === "done" || run.fromJournals === true;
-    if (isOver || String(whoLeaves(run)) !== String(whoLeaves(chosen))) break;
-    if (String(run.begin?.returns) !== String(chosen.begin?.returns)) break;
+    if (isOver || !isSameRetirement(run, chosen)) break;
     attempts.unshift(run);
   }
   const runLines = linesOfRuns(lines, attempts);
@@ -41,6 +39,14 @@ export function evidenceOf(
     digest: { sha256: sha256Hex(runLines.join("\n")), lines: runLines.length },
     proof: proveRecord(linesOfRuns(lines, inTranscript), journals),
   };
+}
+
+/** A later attempt may have fewer nodes left to do, or more; the masters and members are the same. */
+function isSameRetirement({ begin: earlier }: RecordedRun, { begin: later }: RecordedRun): boolean {
+  const hosts = (begin: RecordedRun["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
+  if (hosts(earlier) !== hosts(later) || String(earlier?.returns) !== String(later?.returns)) return false;
+  const [was, now] = [earlier?.nodes ?? [], new Set(later?.nodes)];
+  return hosts(later) !== "" || was.length + now.size === 0 || was.some((name) => now.has(name));
 }
 
 const backupManifest = z.object({

@@ -2,7 +2,7 @@
 import { shortNames } from "../../providers/pages/layout.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
 import { whoLeaves, whoRan } from "../../providers/remote/record/show.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
+import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import type { RecordProof } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
@@ -28,13 +28,18 @@ export interface RunEvidence {
 const time = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
 const took = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
 const list = (names: readonly string[] = []): string => (names.length === 0 ? "nobody" : names.join(", "));
+/** A journal has a long list as one text. */
+const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
 
 export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidence): string {
   const last = runs[runs.length - 1] ?? runs[0];
   const leaves = last.begin?.leaves ?? [];
   const members = (last.begin?.members ?? []).map((name) => `the etcd member of ${name}`);
+  const nodes = last.begin?.nodes ?? [];
+  const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${firstOfList(nodes, 3)}`];
   const otherwise = last.begin?.returns ? `Return of ${list(last.begin.returns)}` : `Run ${last.run}`;
-  const title = whoLeaves(last).length === 0 ? otherwise : `Retirement of ${[...leaves, ...members].join(", ")}`;
+  const title =
+    whoLeaves(last).length === 0 ? otherwise : `Retirement of ${[...leaves, ...members, ...ofNodes].join(", ")}`;
   const proofLines = proof.lines.map((line) => html`${line}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}
@@ -60,6 +65,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
     ["Program", begin?.program ?? "unknown"],
     ["Masters before", list([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
     ["Masters to stay", list(begin?.stays)],
+    ...(begin?.nodes === undefined ? [] : [["Nodes to retire", list(begin.nodes)] as const]),
   ];
   const all = [...run.steps.values()];
   const hosts = shortNames(all.map(({ begin: step }) => step.host));

@@ -32,6 +32,8 @@ export interface RunBegins {
   readonly stays: readonly string[];
   /** Names of hosts of which only the member of etcd leaves; absent: none. */
   readonly members?: readonly string[];
+  /** Names of nodes that are retired; absent: none. */
+  readonly nodes?: readonly string[];
   /** Names of retired masters that come back; absent: none. */
   readonly returns?: readonly string[];
 }

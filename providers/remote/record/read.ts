@@ -60,9 +60,9 @@ export function readRecord(lines: Iterable<string>): RecordedRuns {
 /** Undefined: not ours, or not whole. */
 export function readEntry(line: string): RecordEntry | undefined {
   try {
-    // journals have a long list as a text
+    // in a journal's shortened line each list is one text, an empty list an empty one
     const value: unknown = JSON.parse(line, (key, field: unknown) =>
-      lists.has(key) && isText(field) ? [field] : field,
+      lists.has(key) && isText(field) ? [field].filter((text) => text !== "") : field,
     );
     if (typeof value !== "object" || value === null) return undefined;
     const { at, run, kind } = value as Partial<globalThis.Record<string, unknown>>;
@@ -74,7 +74,7 @@ export function readEntry(line: string): RecordEntry | undefined {
 }
 
 const numbers = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
-const lists = new Set(["leaves", "stays", "members", "returns"]);
+const lists = new Set(["leaves", "stays", "members", "nodes", "returns"]);
 const texts = new Set(
   "resource does host title what command result outcome reason user sudo from machine program plan after".split(" "),
 );

@@ -32,6 +32,7 @@ export interface RunSubject {
   readonly leaves: readonly string[];
   readonly stays: readonly string[];
   readonly members?: readonly string[];
+  readonly nodes?: readonly string[];
   readonly returns?: readonly string[];
 }
 

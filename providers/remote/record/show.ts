@@ -30,10 +30,11 @@ export function whoRan({ begin }: RecordedRun): string {
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
 }
 
-/** Masters, and hosts whose member of etcd leaves. */
+/** Masters, hosts whose member of etcd leaves, and nodes. */
 export const whoLeaves = ({ begin }: Pick<RecordedRun, "begin">): string[] => [
   ...(begin?.leaves ?? []),
   ...(begin?.members ?? []),
+  ...(begin?.nodes ?? []),
 ];
 
 /** One line a run, in their order. @param isAlive whether the process of a run is still there */
@@ -66,6 +67,7 @@ export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): I
     ...(begin?.stack === undefined ? [] : [["stack", shown(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", shown(begin.plan)]]),
     ["leaves", shown(namesInShort(begin && whoLeaves({ begin })))],
+    ...(begin?.nodes === undefined ? [] : [["as nodes", shown(firstOfList(begin.nodes, 10))]]),
     ...(begin?.returns === undefined ? [] : [["comes back", shown(namesInShort(begin.returns))]]),
     ["stays", shown(namesInShort(begin?.stays))],
     [

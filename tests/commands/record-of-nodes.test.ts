@@ -1,0 +1,46 @@
+/** The record names the nodes that a run retires. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { recordHtml } from "../../commands/documents/record-html.ts";
+import { evidenceOf } from "../../commands/evidence.ts";
+import { compareWithJournals } from "../../providers/remote/record/compare.ts";
+import { type RecordEntry, journalLineOf, recordLineOf } from "../../providers/remote/record/entries.ts";
+import { readRecord } from "../../providers/remote/record/read.ts";
+import { runStory, runTable } from "../../providers/remote/record/show.ts";
+
+const begin = (run: string, nodes?: readonly string[]): RecordEntry => ({
+  ...{ at: "2026-12-20T10:00:00Z", run, kind: "run", state: "begin", user: "root", machine: "vm", pid: 1 },
+  ...{ program: "x", leaves: [], stays: ["m-0"], ...(nodes && { nodes }) },
+});
+
+/** The page of the last run. */
+function pageOf(lines: readonly string[]): string {
+  const { runs } = readRecord(lines);
+  const last = runs.at(-1);
+  assert.ok(last !== undefined);
+  return recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, last, () => false));
+}
+
+it("in the table, the story and the page; a run without any says nothing of nodes", () => {
+  const lines = [begin("old"), begin("new", ["n-1"])].map(recordLineOf);
+  const { runs } = readRecord(lines);
+  assert.match(runTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
+  const [old, story] = runs.map((run) => [...runStory(run, false, false)].join("\n"));
+  assert.match(story ?? "", /^leaves +n-1\nas nodes +n-1$/m);
+  assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
+  assert.match(pageOf(lines), /<h1>Retirement of the node n-1<\/h1>/);
+});
+
+it("many make a short title and a whole list, and fit a journal's line", () => {
+  const names = Array.from({ length: 80 }, (_, n) => `node-${n}.example.com`);
+  const [line, short] = [recordLineOf(begin("a", names)), journalLineOf(begin("a", names))];
+  assert.ok(short.length < line.length);
+  for (const text of [line, short]) assert.match(pageOf([text]), /<h1>Retirement of the nodes node-0.* and 77 more</);
+  assert.ok(pageOf([line]).includes(names.join(", ")));
+  assert.deepEqual(compareWithJournals([line], { "m-0": [short] }), { same: 1, others: [] });
+});
+
+it("an unfinished run is an earlier attempt only if it was about one of the same nodes", () => {
+  const lines = [begin("a", ["n-9"]), begin("b", ["n-1", "n-2"]), begin("c", ["n-2"])].map(recordLineOf);
+  assert.deepEqual(pageOf(lines).match(/(?<=<h2>Run )\w/g), ["b", "c"]);
+});

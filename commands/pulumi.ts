@@ -54,16 +54,23 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
     JSON.parse(await askPulumi([...more, ...stackWords(words)]));
   const file = /--config-file[ =](\S+)/.exec(words.join(" "))?.[1];
   const config = file === undefined ? [] : ["--config-file", file];
+  const retiredNodes = async (): Promise<string[]> => {
+    const { value } = (await ask("config", "get", "openshift-masters:retireNodes", "--json", ...config)) as {
+      value?: string;
+    };
+    return value === "true" ? (await import("./nodes-to-retire.ts")).nodesToRetire(ask, config) : [];
+  };
   try {
-    const [before, masters, risks] = (await Promise.all([
+    const [before, masters, risks, nodes] = (await Promise.all([
       ask("stack", "output", "--json"),
       ask("config", "get", "openshift-masters:masters", "--json", ...config),
-      // the key is optional
+      // these keys are optional
       ask("config", "get", "openshift-masters:acknowledge", "--json", ...config).catch(() => ({})),
-    ])) as [{ masters?: string[]; retired?: object }, { objectValue?: object }, { objectValue?: string[] }];
+      retiredNodes().catch(() => []),
+    ])) as [{ masters?: string[]; retired?: object }, { objectValue?: object }, { objectValue?: string[] }, string[]];
     return (
       masters.objectValue &&
-      messageFor(before.masters, Object.keys(masters.objectValue), before.retired, risks.objectValue)
+      messageFor(before.masters, Object.keys(masters.objectValue), before.retired, risks.objectValue, nodes)
     );
   } catch {
     return undefined;

@@ -64,10 +64,20 @@ function stepOf({ host, title, commands, notes, files }: StepDocument): Markup {
   </li> `;
 }
 
+const mostNodeBoxes = 12;
+
 /** The cluster before and after: each host a box. */
 function clusterDrawing({ cluster, title }: PlanDocument): Markup {
-  const { balancers, masters, etcd, membersLeave = [], membersJoin = [], mastersReturn = [] } = cluster;
-  const all = [...balancers, ...masters.map(({ name }) => name), ...etcd];
+  const {
+    balancers,
+    masters,
+    etcd,
+    membersLeave = [],
+    membersJoin = [],
+    mastersReturn = [],
+    nodesLeave = [],
+  } = cluster;
+  const all = [...balancers, ...masters.map(({ name }) => name), ...etcd, ...nodesLeave];
   const short = new Map(shortNames(all).map((name, at) => [all[at], name]));
   const row = (label: string, items: readonly Markup[]): Markup =>
     items.length === 0
@@ -93,13 +103,23 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
           ${short.get(name) ?? name}<small>${has}${leaves ? ", leaves" : ""}</small>
         </li>`;
       });
+  // the document has only the nodes that leave, so none is drawn afterwards
+  const boxed = nodesLeave.length > mostNodeBoxes ? nodesLeave.slice(0, mostNodeBoxes - 1) : nodesLeave;
+  const nodeBoxes = [
+    ...boxed.map((name) => html`<li class="leaves">${short.get(name) ?? name}<small>node, leaves</small></li>`),
+    ...(boxed.length === nodesLeave.length
+      ? []
+      : [html`<li class="leaves">${nodesLeave.length - boxed.length} more<small>nodes, leave</small></li>`]),
+  ];
   const drawn = (when: string, isAfter: boolean): Markup =>
     html`<figure>
       <figcaption>${when}</figcaption>
       ${row("Load balancers", above)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", below(isAfter))}
+      ${row("Nodes that leave", isAfter ? [] : nodeBoxes)}
     </figure> `;
   const changes =
-    masters.some(({ leaves }) => leaves) || membersLeave.length + membersJoin.length + mastersReturn.length > 0;
+    masters.some(({ leaves }) => leaves) ||
+    membersLeave.length + membersJoin.length + mastersReturn.length + nodesLeave.length > 0;
   return html`<div class="cluster" role="group" aria-label="${title}: the cluster">
     ${drawn("Today", false)}${changes ? drawn("Afterwards", true) : emptyMarkup}
   </div>`;

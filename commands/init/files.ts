@@ -40,6 +40,9 @@ export interface ProjectSetup {
   readonly notes: readonly string[];
 }
 
+const retireNodesHint =
+  "  # openshift-masters:retireNodes: true # a deleted line of a node then retires it; otherwise it is only forgotten\n";
+
 /** The stack's configuration. */
 export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {
   const group = (key: string, some: readonly HostLine[], indent = "    "): string =>
@@ -63,7 +66,7 @@ ${sshLines.join("")}${group("openshift-masters:masters", masters)}${
     loadBalancers.length === 0
       ? "  openshift-masters:loadBalancers: {} # the inventory has none in [lb]; one that stands in front of the masters is to be declared\n"
       : group("openshift-masters:loadBalancers", loadBalancers)
-  }${etcd.length === 0 ? "" : `  openshift-masters:etcd:\n${group("hosts", etcd, "      ")}`}${group("openshift-masters:nodes", nodes)}  openshift-masters:inventory: { path: ${yamlScalar(inventory)} }
+  }${etcd.length === 0 ? "" : `  openshift-masters:etcd:\n${group("hosts", etcd, "      ")}`}${group("openshift-masters:nodes", nodes)}${nodes.length === 0 ? "" : retireNodesHint}  openshift-masters:inventory: { path: ${yamlScalar(inventory)} }
 `;
 }
 

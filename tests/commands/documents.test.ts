@@ -96,6 +96,23 @@ describe("a plan", () => {
     assert.deepEqual(changedFiles(document, touched), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
   });
 
+  it("draws the nodes that leave, and counts those that are too many", () => {
+    const drawn = (nodesLeave: string[]): string[] => {
+      const masters = document.cluster.masters.map((host) => ({ ...host, leaves: false }));
+      return planHtml({ ...document, cluster: { ...document.cluster, masters, nodesLeave } }, "up")
+        .split("<figure>")
+        .slice(1);
+    };
+    const [today = "", afterwards = ""] = drawn(["node-7.example.com"]);
+    assert.match(today, /aria-label="Nodes that leave">\s*<li class="leaves">node-7<small>node, leaves/);
+    assert.match(afterwards, /Afterwards/);
+    assert.doesNotMatch(afterwards, /node-7/);
+    const [many = ""] = drawn(Array.from({ length: 40 }, (_, n) => `node-${n}`));
+    assert.equal(many.match(/node, leaves/g)?.length, 11);
+    assert.match(many, />29 more</);
+    assert.equal(drawn([]).length, 1);
+  });
+
   it("finds a changed file wherever the inventory has it", () => {
     const [other, changed] = [fileFactsOf("/srv/stack/a", "[lb]\n"), fileFactsOf("/srv/stack/hosts", "[masters]\n")];
     for (const inventory of [
@@ -184,6 +201,16 @@ describe("the doctor", () => {
       1,
     );
     assert.ok(diagnosisHtml(three).includes(`<pre>${line}</pre>`));
+  });
+  it("speaks of masters alone, also where a node's line is deleted and `retireNodes` is set", () => {
+    const answerWith = (retireNodes: boolean) => {
+      const settings = { ...checkSettings(settingsWith(mastersOf(4))), nodes: {}, retireNodes };
+      const asked = retirementOf(master(3), settings);
+      assert.deepEqual([Object.keys(asked.leaves), asked.leavingNodes], [[master(3)], undefined]);
+      return answerFor(master(3), { ...healthyWorld(4), nodes: {} }, asked, () => 5);
+    };
+    assert.equal(answerWith(true).answer, "yes");
+    assert.deepEqual(answerWith(true), answerWith(false));
   });
   it("says what has to be mended", () => {
     const seen = healthyWorld(4);

@@ -176,6 +176,11 @@ it("the configuration is read as it was meant, odd names and all", () => {
   const { address, user, port, become } = settings.loadBalancers["lb"] as HaproxySettings;
   assert.deepEqual([address, user, port, become], ["192.168.55.5", "no", 2222, false]);
   assert.deepEqual(settings.nodes, { no: { address: "192.168.55.31" } });
+  assert.equal(settings.retireNodes, false);
+  const hinted = parse(text.replace("# openshift-masters:retireNodes", "openshift-masters:retireNodes")) as {
+    config: Record<string, unknown>;
+  };
+  assert.deepEqual(hinted.config, { ...config, "openshift-masters:retireNodes": true });
   assert.equal(settings.inventory.path, "/srv/my hosts");
   assert.equal(settings.ssh.become, true);
 });

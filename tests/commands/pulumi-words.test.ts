@@ -43,3 +43,10 @@ test("the history says what was done", () => {
   );
   assert.equal(messageFor(["a"], ["a"]), "keep the masters as they are");
 });
+
+test("the history names the nodes that are retired", () => {
+  assert.equal(messageFor(["m"], ["m"], {}, [], ["a"]), "retire the node a");
+  assert.equal(messageFor(["m", "n"], ["m"], {}, [], ["a", "b", "c"]), "retire n; retire 3 nodes: a, b, c");
+  const many = Array.from({ length: 40 }, (_, n) => `n${n}`);
+  assert.match(messageFor(["m"], ["m"], {}, [], many), /^retire 40 nodes: n0, .*, n9 and 30 more$/);
+});

@@ -2,7 +2,7 @@
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { type StepAction, type StepActions, applyEdit, hostOfChange } from "./change/apply-context.ts";
-import { withoutSucceeded } from "./change/declared-hosts.ts";
+import { changeToPlan } from "./change/declared-hosts.ts";
 import type { RemovalPlan } from "./change/world.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
@@ -57,6 +57,6 @@ export const removalPlansFor = (settings: Settings): RemovalPlan[] =>
     (kind.removals?.(settings) ?? []).map((removal) => ({
       type: kind.type,
       ...removal,
-      plan: (world, change) => removal.plan(world, withoutSucceeded(change)),
+      plan: (world, change) => removal.plan(world, changeToPlan(kind, change)),
     })),
   );

@@ -136,6 +136,8 @@ export const settingsSchema = z.strictObject({
     .refine((masters) => Object.keys(masters).length > 0, { error: "expected at least one master" }),
   loadBalancers: z.record(hostName, z.union([byCommand, haproxy])).default({}),
   nodes: z.record(hostName, host).default({}),
+  // true: a line fewer in `nodes` retires that node; otherwise it is only forgotten
+  retireNodes: z.boolean().default(false),
   inventory: z.strictObject({
     // a file, or a folder of files; without it the one that Ansible takes on this machine
     path: oneLine.optional(),
@@ -157,8 +159,10 @@ export const settingsSchema = z.strictObject({
   }),
   drain: z
     .strictObject({
-      // seconds that the drain of a master may take
+      // seconds that the drain of one host may take
       timeout: z.int().min(10).max(86_400).default(300),
+      // nodes that are drained at the same time, if they share no budget and no application
+      atOnce: z.int().min(1).max(20).default(1),
       // what becomes of the load balancers and the Node when it is blocked
       blocked: z.enum(["leave", "put-back"]).default("leave"),
     })
@@ -187,10 +191,10 @@ export const settingsSchema = z.strictObject({
       z
         .string()
         .regex(
-          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|balancer-forgotten):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
+          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|no-host-left|balancer-forgotten):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
           {
             error:
-              "expected below-three-masters, even-members, authority-lost, second-member, host-gone:<name>, member-down:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, machine-changed:<name>, member-changed:<name> (both with :<id> behind it, if wanted), balancer-forgotten:<name> or lone-server:<pool>",
+              "expected below-three-masters, even-members, authority-lost, second-member, host-gone:<name>, member-down:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, no-host-left:<router or registry>, machine-changed:<name>, member-changed:<name> (both with :<id> behind it, if wanted), balancer-forgotten:<name> or lone-server:<pool>",
           },
         ),
     )

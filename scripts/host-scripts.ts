@@ -14,6 +14,7 @@ import { knockScript } from "../providers/master-return/new-machine/apply.ts";
 import { machineProbe } from "../providers/master-return/new-machine/needs.ts";
 import { budgetProbe } from "../providers/node-drain/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/node-drain/drain-script.ts";
+import { roomProbe, workloadProbe } from "../providers/node-drain/room/probe.ts";
 import { volumeProbe } from "../providers/node-drain/stored-volumes.ts";
 import { clusterProbe, leasesProbe } from "../providers/openshift/cluster/probe.ts";
 import { etcdBinariesScript } from "../providers/openshift/etcd/binaries.ts";
@@ -66,7 +67,7 @@ export const hostScripts = (): Record<string, string> => ({
   budgetProbe: budgetProbe([sampleHost], true),
   surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
-  clusterProbe: clusterProbe([sampleHost]),
+  clusterProbe: clusterProbe([sampleHost, "a", "b", "c", "d"]),
   clusterLeftoversScript: clusterLeftoversScript(sampleWords),
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),
@@ -162,6 +163,8 @@ export const hostScripts = (): Record<string, string> => ({
   tellScript: tellScript("/run/haproxy.sock", ["show info"]),
   v2BackupScript: v2BackupScript(backupPlace("etcd-v2", sampleHost, sampleRun), { via: "host", run: sampleRun.run }),
   verifyScript: verifyScript(backupPlace("master", sampleHost, sampleRun)),
+  roomProbe: roomProbe(),
+  workloadProbe: workloadProbe(["default", "demo"]),
   volumeProbe: volumeProbe(["192.0.2.1", "192.0.2.4"]),
   endpointScript: endpointScript("192.0.2.4"),
   leaseScript: leaseScript("192.0.2.1", "192.0.2.4"),

@@ -17,6 +17,7 @@ export const ansibleInventory = {
   inputs: ({ inventory: { path = "" } }) => ({ path }),
   outputs: ["inventory"],
   list: "masters",
+  retiresNodes: "until done",
   also: ["path"],
   asks: ["ansible", "git", "forReturn"],
   // removals come first; a missing master is put back by a separate edit

@@ -25,9 +25,9 @@ export interface StepContext {
 
 /** A host of the change by its name, wherever it is declared. */
 export function hostOfChange(context: StepContext, name: string): RemoteHost {
-  const { stays, leaves, returns, settings } = context.change;
+  const { stays, leaves, returns, leavingNodes, settings } = context.change;
   const address =
-    (leaves[name] ?? stays[name] ?? returns?.[name])?.address ??
+    (leaves[name] ?? stays[name] ?? returns?.[name] ?? leavingNodes?.[name])?.address ??
     (settings.inventory.host === name ? settings.inventory.address : undefined);
   if (address === undefined) throw new Error(`no host of the name ${name} is declared`);
   return context.session.host(name, address);

@@ -3,6 +3,7 @@ import { filterKeys, mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { hostsOfStayingMembers } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
+import { withLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
 import type { Change } from "./world.ts";
 
 /** A declared host that has the name or address of a leaving one. */
@@ -20,7 +21,7 @@ interface DeclaredEntry {
 }
 
 /** Every declared host: its role, its name, and its entry. */
-function declaredEntries({
+export function declaredEntries({
   stays,
   returns,
   settings,
@@ -62,7 +63,13 @@ function isItselfWithoutEtcd(name: string, declared: string | undefined, change:
 }
 
 /** The change without the leaving hosts that have a successor: no plan is ever made for them. */
-export function withoutSucceeded(change: Change): Change {
+function withoutSucceeded(change: Change): Change {
   const leaves = filterKeys(change.leaves, (name) => successorOf(name, change) === undefined);
   return Object.keys(leaves).length === Object.keys(change.leaves).length ? change : { ...change, leaves };
+}
+
+/** The change that a resource plans for: only one that retires nodes has them among the hosts that leave. */
+export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string }, change: Change): Change {
+  const hosts = withoutSucceeded(withoutLeavingNodes(change));
+  return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
 }

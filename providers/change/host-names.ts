@@ -21,6 +21,7 @@ import {
   withoutEtcdRole,
 } from "../openshift/host/roles.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
+import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
 const namesSchema = z.object({
@@ -66,7 +67,11 @@ export function withSeenNames(world: HostsAndCluster, change: Change): Change {
     const isNews = isOther || more.length > 0 || apiPort !== usualApiPort;
     return isNews ? [[name, { ...(isOther && { node }), others: more, ...port }]] : [];
   });
-  return withMembersDown(world, { ...change, stays: withEtcdRoles(world, change), called: Object.fromEntries(called) });
+  return withMembersDown(world, {
+    ...change,
+    stays: withEtcdRoles(world, change),
+    called: withNamesOfNodes(Object.fromEntries(called), change),
+  });
 }
 
 /** Sets apart the members that stay, are not healthy, and are acknowledged as down. */

@@ -14,6 +14,8 @@ export interface Judgement {
   readonly routine?: readonly string[];
   /** Work that is left to the administrator, in short. */
   readonly left?: readonly string[];
+  /** What the pods that move ask for, and which would stay Pending. */
+  readonly room?: readonly string[];
 }
 
 export type PreflightCheck = (world: World, change: Change, before: HostAddresses | undefined) => Partial<Judgement>;
@@ -25,6 +27,7 @@ export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<J
   notes: parts.flatMap(({ notes = [] }) => notes),
   routine: parts.flatMap(({ routine = [] }) => routine),
   left: parts.flatMap(({ left = [] }) => left),
+  room: parts.flatMap(({ room = [] }) => room),
 });
 
 export const trueUnlessRefused = (ask: () => boolean): boolean => unlessRefused(ask) ?? true;

@@ -136,7 +136,9 @@ const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut
 /** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
-    const steps = unlessRefused(() => plan(world, { ...change, joins: [], adopts: [] }));
+    const steps = unlessRefused(() =>
+      plan(world, { ...change, joins: [], adopts: [], leavingNodes: {}, nodesOut: {} }),
+    );
     // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
     return (
       steps === undefined ||

@@ -19,6 +19,8 @@ function subjectOf(step: Step): string {
     "member" in step ? step.member : "",
     "balancer" in step ? step.balancer : "",
     "authority" in step ? step.authority : "",
+    "workload" in step ? step.workload : "",
+    "unit" in step ? step.unit : "",
     // a load balancer may get a master in one step, and lose another in the next
     step.do === "balance" && step.gone.length > 0,
   ]);

@@ -11,8 +11,8 @@ export interface ScheduleStage {
 }
 
 /**
- * Puts the steps into stages, keeping each host's order. Backups share a stage, and so do steps that go `apart`; every
- * other step is a stage of its own.
+ * Puts the steps into stages, keeping each host's order. Backups share a stage, and so do steps that go `apart` and
+ * those of one wave; every other step is a stage of its own.
  * @param atOnce the most hosts that go apart at the same time
  */
 export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStage[] {
@@ -20,9 +20,11 @@ export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStag
   for (const step of steps) {
     const apart = step.apart === true;
     const last = stages.at(-1);
-    const chain = last?.chains.find(([first]) => first?.host === step.host);
+    const chain = last?.chains.find(([first]) => first !== undefined && chainOf(first) === chainOf(step));
+    const isSameWave = step.wave !== undefined && last?.chains[0]?.[0]?.wave?.number === step.wave.number;
     const joins =
-      last !== undefined && (apart ? last.apart : areBackups(last.chains) && step.do === "backup" && !chain);
+      last !== undefined &&
+      (apart ? last.apart : isSameWave || (areBackups(last.chains) && step.do === "backup" && !chain));
     if (!joins) stages.push({ chains: [[step]], atOnce: apart ? atOnce : 1, apart });
     else if (chain) chain.push(step);
     else last.chains.push([step]);
@@ -30,6 +32,8 @@ export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStag
   }
   return stages;
 }
+
+const chainOf = ({ wave, host }: Step): string => wave?.node ?? host;
 
 const areBackups = (chains: readonly (readonly Step[])[]): boolean =>
   chains.flat().every(({ do: what }) => what === "backup");

@@ -18,6 +18,8 @@ export interface ShownStep {
   readonly notes?: readonly string[];
   /** Its host is worked on beside others; if the step fails, that host is left behind and the run goes on. */
   readonly apart?: true;
+  /** Its node is drained beside the others of that wave; if it fails, the other nodes are drained all the same. */
+  readonly wave?: { readonly number: number; readonly node: string };
   /** Its line on the page of a plan, where its resource has several. */
   readonly line?: string;
   /** Leaving hosts that it takes out of a file. */

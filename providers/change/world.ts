@@ -2,13 +2,20 @@
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { ReturnFacts } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
+import type { RoomFacts } from "../node-drain/room/facts.ts";
 import type { StoredVolume } from "../node-drain/stored-volumes.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { NodeMarks } from "../openshift/cluster/node-marks.ts";
 import type { MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
-import { type HostAddresses, type Unknown, type Unreachable, isReachable } from "../openshift/host/facts.ts";
+import {
+  type HostAddresses,
+  ifReachable,
+  isReachable,
+  type Unknown,
+  type Unreachable,
+} from "../openshift/host/facts.ts";
 import type { KnownHosts } from "../openshift/host/identity.ts";
 import type { ClusterHost, ClusterHosts } from "../openshift/host/roles.ts";
 import type { AnsibleAnswer } from "../openshift/inventory/ansible-check.ts";
@@ -17,12 +24,13 @@ import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { Leftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { Settings } from "../settings.ts";
 import type { LogIns } from "./log-ins.ts";
+import { isLeavingNode, type RememberedNodes } from "./nodes.ts";
 import type { Step } from "./step.ts";
 import type { UndeclaredFacts } from "./undeclared-facts.ts";
 
 /** All facts, as of one moment. */
 export interface World {
-  /** Masters and hosts of etcd. */
+  /** Masters, hosts of etcd, and the nodes that leave. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
   readonly balancers: Readonly<Record<string, BalancerFacts | Unreachable>>;
   readonly nodes: Readonly<Record<string, NodeFacts | Unreachable>>;
@@ -34,6 +42,8 @@ export interface World {
   readonly budgets?: BudgetFacts | Unknown;
   /** Volumes of the cluster whose data lies on hosts that leave; absent when nobody asked, or nobody leaves. */
   readonly volumes?: readonly StoredVolume[] | Unknown;
+  /** What pods ask for and Nodes offer; absent when nobody asked, or nothing moves. */
+  readonly room?: RoomFacts | Unknown;
   /** Where server lines stand or stood, as the run has learnt it: for each load balancer. */
   readonly knownLines?: Readonly<Record<string, KnownLines>>;
   /** Who still names the hosts that leave; absent when nobody asked, or nobody leaves. */
@@ -59,7 +69,7 @@ export interface LocalFacts {
 
 /** Facts that are only read for resources that ask for them. `nodes` are always there; asking renews them. */
 export type ExtraFacts =
-  "leftovers" | "budgets" | "volumes" | "survey" | "nodes" | "ansible" | "git" | "undeclared" | "forReturn";
+  "leftovers" | "budgets" | "volumes" | "room" | "survey" | "nodes" | "ansible" | "git" | "undeclared" | "forReturn";
 
 /** What is wanted: these hosts stay, those leave (or have left). */
 export interface Change extends KnownHosts {
@@ -68,6 +78,8 @@ export interface Change extends KnownHosts {
   /** Hosts of which the member alone leaves now or left earlier, and has not come back. For the record, too. */
   readonly membersOut?: ClusterHosts;
   readonly returns?: ReturningMasters;
+  /** Who the nodes are that leave now or left earlier. */
+  readonly nodesOut?: RememberedNodes;
   /** Newly declared masters that stay and work, and that their scale-up has left out of pools or lists. */
   readonly adopts?: readonly string[];
   readonly settings: Settings;
@@ -121,6 +133,11 @@ export interface RemovalPlan {
 /** A leaving host that cannot be reached, and that an acknowledged risk says is gone: its own steps are skipped. */
 export const isAcceptedGone = (name: string, world: World, change: Change): boolean =>
   !isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`);
+
+/** A host that is gone is not drained, unless it is a node whose kubelet still works. */
+export const isBeyondDraining = (name: string, world: World, change: Change): boolean =>
+  isAcceptedGone(name, world, change) &&
+  !(isLeavingNode(name, change) && ifReachable(world.cluster)?.nodes.some((node) => node.name === name && node.ready));
 
 /** The risk that lets a run go on without a member that is to stay. */
 export const memberDownRisk = (name: string): string => `member-down:${name}`;

@@ -1,5 +1,6 @@
 /** Checks after the last restart that the cluster works as before. It reports, and never fails the run. */
 import { type StepContext, askForOutput, waitForAnswer } from "../change/apply-context.ts";
+import { withLeavingNodes } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
 import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -30,7 +31,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
       proof = addAnswer(proof, facts, now);
       const current: Trouble[] = troublesOf(facts, proof, now, {
         before: learnt.before,
-        leaving: Object.keys(withRole(change.leaves, "node")),
+        leaving: Object.keys(withRole(withLeavingNodes(change).leaves, "node")),
         declared: (node) => names.get(node) ?? node,
         since: step.since,
         elapsed,

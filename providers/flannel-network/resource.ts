@@ -5,10 +5,12 @@
  * by the next `up`. delete forgets.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import type { HostAddresses } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { restartFlannel } from "./apply-restart.ts";
 import { flannelNotWell, planFlannel, unreachableNodes } from "./plan.ts";
+import { refuseUnlearntNodes } from "./unlearnt-nodes.ts";
 
 export const flannelNetwork = {
   type: "FlannelNetwork",
@@ -20,6 +22,8 @@ export const flannelNetwork = {
   also: ["nodes"],
   asks: ["nodes"],
   plan: planFlannel,
+  refuses: ({ settings }, olds, { departures }) =>
+    departures?.nodes?.isFirst === true ? refuseUnlearntNodes((olds["nodes"] ?? {}) as HostAddresses, settings) : [],
   brief: (steps) => ({
     what: "flannel",
     on: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,

@@ -6,6 +6,7 @@ import { stepLabel } from "../change/show.ts";
 import type { Step, Steps } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { mastersOutOfPools } from "../master-config/plan.ts";
+import { endBlockedDrains } from "../node-drain/apply-nodes.ts";
 import { standingNow } from "../pages/cluster-standing.ts";
 import { runWithFaults } from "../remote/fault-injection/inject.ts";
 import { Harm } from "../remote/host/errors.ts";
@@ -45,12 +46,32 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
     if (step.apart !== true) throw refusal;
     progress.left.set(step.host, refusal.message);
   }
-  for (const stage of scheduleOf(plan.steps, context.change.settings.flannel.atOnce))
+  const stages = scheduleOf(plan.steps, context.change.settings.flannel.atOnce);
+  const lastWave = stages.findLast(({ chains }) => chains[0]?.[0]?.wave !== undefined);
+  const blocked = new Map<string, string>();
+  for (const stage of stages) {
     if (stage.apart) await carryOutApart(context, plan, progress, stage);
     else
       await runConcurrently(stage.chains, stage.atOnce, async (chain) => {
-        for (const step of chain) await carryOutStepAloud(context, plan, progress, step);
+        const wave = chain[0]?.wave;
+        try {
+          for (const step of chain) await carryOutStepAloud(context, plan, progress, step);
+        } catch (error) {
+          if (wave === undefined) throw error;
+          await requireHostAtFault(context, error);
+          blocked.set(wave.node, messageOf(error));
+        }
       });
+    if (stage === lastWave && blocked.size > 0) throw new Error(await endBlockedDrains(context, plan.steps, blocked));
+  }
+}
+
+/** @throws what keeps the run from going on with other hosts */
+async function requireHostAtFault(context: StepContext, error: unknown): Promise<void> {
+  // pulumi is gone, or the lock, or the record: that is no fault of the host
+  await permitChange(context);
+  context.session.record.require();
+  if (error instanceof Harm || error instanceof Interrupted) throw error;
 }
 
 /** Carries out one step, and reports its start and end. */
@@ -106,10 +127,7 @@ async function carryOutApart(
           for (const step of chain)
             await carryOutStep({ ...context, say: (text) => context.say(`     ${text}`) }, plan, progress, step);
       } catch (error) {
-        // pulumi is gone, or the lock, or the record: that is no fault of the host
-        await permitChange(context);
-        context.session.record.require();
-        if (error instanceof Harm || error instanceof Interrupted) throw error;
+        await requireHostAtFault(context, error);
         progress.left.set(host, messageOf(error));
       }
       if (progress.left.has(host)) context.say(`     left behind: ${host}: ${progress.left.get(host) ?? ""}`);

@@ -3,11 +3,12 @@ import { removalPlansFor } from "../chain.ts";
 import { rememberedHostNames } from "../change/host-names.ts";
 import { ownLogInOf, rememberedLogIns } from "../change/log-ins.ts";
 import { membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
+import { nodesInInputs, withNamesOfNodes } from "../change/nodes.ts";
 import { returnsInInputs } from "../change/returns.ts";
 import type { Change } from "../change/world.ts";
 import { filterKeys, mapValues } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { addressesOf, allWithRole, asMasters, withoutEtcdRole } from "../openshift/host/roles.ts";
+import { addressesOf, allWithRole, asMasters, asNodes, withoutEtcdRole } from "../openshift/host/roles.ts";
 import { type Settings, declaredHosts } from "../settings.ts";
 import type { Inputs, ResourceKind } from "./resource-definition.ts";
 
@@ -50,6 +51,8 @@ export function changeFromInputs(
   );
   const retired = withoutHosts({ ...textMapIn(olds["retired"]), ...textMapIn(news["retired"]), ...leaving }, declared);
   const { returning } = returnsInInputs(news);
+  const { nodesOut, leavingNodes } = nodesInInputs(news);
+  const nodes = filterKeys(nodesOut, (name) => leavingNodes.includes(name));
   const hosts = {
     stays: filterKeys(
       withoutEtcdRole(declaredHosts(settings, declared), members.joins),
@@ -60,13 +63,22 @@ export function changeFromInputs(
     ...(members.joins.length > 0 && { joins: members.joins }),
     ...(members.adopts.length > 0 && { adopts: members.adopts }),
     ...(Object.keys(members.out).length > 0 && { membersOut: members.out }),
+    ...(Object.keys(nodesOut).length > 0 && { nodesOut }),
+    ...(leavingNodes.length > 0 && { leavingNodes: asNodes(addressesOf(nodes)) }),
   };
   // names of one that left may be another host's by now
   const called = onlyForHosts(
     { ...rememberedHostNames(olds["called"]), ...rememberedHostNames(news["called"]) },
     { ...allWithRole(hosts, "master", "etcd"), ...returning },
   );
-  return { ...hosts, retired, settings, removals: removalPlansFor(settings), called, logIns };
+  return {
+    ...hosts,
+    retired,
+    settings,
+    removals: removalPlansFor(settings),
+    called: withNamesOfNodes(called, hosts),
+    logIns: { ...mapValues(nodes, ({ logIn }) => logIn), ...logIns },
+  };
 }
 
 const onlyForHosts = <T>(all: Readonly<Record<string, T>>, hosts: object): Record<string, T> =>

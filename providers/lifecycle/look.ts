@@ -9,12 +9,14 @@ import { archivedAuthorities } from "../archive/remote/archived-authority.ts";
 import { freeBytesFor } from "../archive/remote/local-archive.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
+import { withLeavingNodes } from "../change/nodes.ts";
 import { isLeftInCluster } from "../change/planner.ts";
 import { type Change, type ExtraFacts, type LocalFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
 import { lookForReturn } from "../master-return/look.ts";
 import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
+import { lookAtRoom } from "../node-drain/room/look.ts";
 import { type ClusterFacts, clusterFacts } from "../openshift/cluster/facts.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
@@ -45,6 +47,7 @@ const extras: Readonly<
   leftovers: lookForLeftovers,
   budgets: lookAtBudgets,
   volumes: lookAtVolumes,
+  room: lookAtRoom,
   survey: surveyMembers,
   ansible: askAnsible,
   git: (_session, world, change) => askWorkTree(world, change),
@@ -113,7 +116,14 @@ export class CachedLooks {
     begun: ReadonlySet<string> = new Set(),
     asks: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
-    const key = JSON.stringify([change.stays, change.leaves, change.joins, change.returns, [...begun]]);
+    const key = JSON.stringify([
+      change.stays,
+      change.leaves,
+      change.joins,
+      change.returns,
+      change.leavingNodes,
+      [...begun],
+    ]);
     const [seenBefore, nodes] = await Promise.all([
       this.#fresh(key, () => this.#observe(change, begun)),
       this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness),
@@ -130,7 +140,9 @@ export class CachedLooks {
     };
     const known = withSeenNames(base, change);
     const more = await Promise.all(
-      asks.map((extra) => this.#fresh(`${extra} ${key}`, () => extras[extra](this.#session, base, known))),
+      asks.map((extra) =>
+        this.#fresh(`${extra} ${key}`, () => extras[extra](this.#session, base, withLeavingNodes(known))),
+      ),
     );
     const world = Object.assign({ ...base }, ...more) as World;
     const leaves = filterKeys(change.leaves, (name, { roles }) => name in world.hosts || roles.length === 0);
@@ -154,10 +166,12 @@ export class CachedLooks {
 
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
     const now = filterKeys(withRole(change.leaves, "master", "etcd"), (name) => !begun.has(name));
+    const withNodesLeaving = withLeavingNodes(change);
+    const nodes = addressesOf(change.leavingNodes ?? {});
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
-      this.hosts({ ...withRole(change.stays, "master", "etcd"), ...returningMasters(change), ...now }),
+      this.hosts({ ...withRole(change.stays, "master", "etcd"), ...returningMasters(change), ...now, ...nodes }),
       this.#balancers(change),
-      this.#inventory(change),
+      this.#inventory(withNodesLeaving),
       this.#cluster(change),
       this.#local(),
     ]);
@@ -185,7 +199,7 @@ export class CachedLooks {
     return askHost(this.#session.host(name, address), script, options, read);
   }
 
-  /** Looks at masters and hosts of etcd. */
+  /** Looks at masters, hosts of etcd and leaving nodes. */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
     return awaitValues(hosts, (address, name) =>
       this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), hostFreshness, name),
@@ -270,7 +284,7 @@ export class CachedLooks {
   /** On the first master that stays and can answer. */
   async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
-    const leaving = Object.keys(withRole(change.leaves, "node"));
+    const leaving = Object.keys(withRole(withLeavingNodes(change).leaves, "node"));
     const probe = clusterProbe(leaving, nodeNames(leaving, change));
     const staying = withRole(change.stays, "master");
     // whether the only master stays or comes back may not be judged yet
@@ -283,8 +297,8 @@ export class CachedLooks {
   }
 }
 
-const hostsAsKey = ({ stays, leaves, called, joins, returns }: Change): string =>
-  JSON.stringify([stays, leaves, called, joins, returns]);
+const hostsAsKey = ({ stays, leaves, called, joins, returns, leavingNodes }: Change): string =>
+  JSON.stringify([stays, leaves, called, joins, returns, leavingNodes]);
 
 function orUnreachable<T extends object>(ask: () => T): T | Unreachable {
   try {

@@ -1,9 +1,12 @@
 /** What the state keeps of a resource's update, whether it succeeded or failed. */
 import { memberKeys, membersInInputs, withMembers } from "../change/member-inputs.ts";
+import { isLeavingNode, leavingNodeNames, nodeKeys, nodesInInputs, withNodes } from "../change/nodes.ts";
 import { returnKeys } from "../change/returns.ts";
 import { editsOfStep, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
-import { filterKeys, groupBy, sumOf } from "../collections.ts";
+import type { Change } from "../change/world.ts";
+import { filterKeys, groupBy, sortedKeysJson, sumOf } from "../collections.ts";
+import { retiringHosts } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { textMapIn } from "./change-from-inputs.ts";
@@ -24,6 +27,7 @@ export const leavingKeys = [
   "files",
   ...memberKeys,
   ...returnKeys,
+  ...nodeKeys,
 ] as const;
 
 /** Outputs that every update writes anew. */
@@ -52,6 +56,15 @@ export function commandsSent(
       ? `${sumOf(sent, ([, n]) => n)} on ${sent.length} hosts`
       : sent.map(([host, n]) => `${host} ${n}`).join(", ");
   return `commands: ${each}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
+}
+
+/** The leaving hosts that a step is done for: one that is about a leaving node is for that node alone. */
+export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
+  const about = "node" in step && typeof step.node === "string" ? step.node : step.host;
+  if (kind.retiresNodes === undefined) return retiringHosts(change);
+  if (isLeavingNode(about, change)) return [about];
+  const nodes = about in change.leaves ? [] : leavingNodeNames(change);
+  return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];
 }
 
 /** Writes a step down for every host that leaves by this run. */
@@ -89,8 +102,13 @@ export function failureForEngine(
   const message = escapeControls(text, true);
   // a failed create leaves no resource behind: nothing is remembered, and the next run creates it again
   if (!(kind.list in olds)) return new Error(message);
+  // with properties the engine would store the new inputs, by which the next check takes these nodes for done
+  if (kind.retiresNodes === "until done" && sortedKeysJson(news["nodesOut"]) !== sortedKeysJson(olds["nodesOut"]))
+    return new Error(message);
   const properties = {
-    ...withMembers(keptOutputs(kind, news, olds), { out: membersInInputs(olds).out }),
+    ...withNodes(withMembers(keptOutputs(kind, news, olds), { out: membersInInputs(olds).out }), {
+      nodesOut: nodesInInputs(olds).nodesOut,
+    }),
     [kind.list]: olds[kind.list],
     ...kind.remember?.(records, olds),
     pending: left.length > 0 ? left.map(stepLabel) : [`prove ${kind.type}`],
@@ -104,7 +122,7 @@ export function failureForEngine(
 export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
   const at = left.flatMap((step) => {
     const since = begun.get(step);
-    return since === undefined || step.apart === true
+    return since === undefined || step.apart === true || step.wave !== undefined
       ? []
       : [`${stepLabel(step)}, ${((Date.now() - since) / 1000).toFixed(1)} s after it began`];
   });

@@ -5,9 +5,10 @@
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
-import { withoutSucceeded } from "../change/declared-hosts.ts";
-import type { Judgement } from "../change/judgement.ts";
+import { changeToPlan } from "../change/declared-hosts.ts";
+import { joinJudgements, type Judgement } from "../change/judgement.ts";
 import { membersInInputs, withMembers } from "../change/member-inputs.ts";
+import { withNodes } from "../change/nodes.ts";
 import { isAtRest } from "../change/planner.ts";
 import { returnsInInputs, withReturns } from "../change/returns.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../change/show.ts";
@@ -15,7 +16,6 @@ import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { retiringHosts } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
 import { noDepartures } from "../preflight/list-of-masters/departures.ts";
@@ -37,14 +37,15 @@ import {
 import { requireWholeRun } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
-  type RetirementSteps,
   addToRetirements,
   commandsSent,
   failureForEngine,
   hostsLeftBehind,
+  hostsRetiredBy,
   keptOutputs,
   pendingSteps,
   refusalOfUnshownEdit,
+  type RetirementSteps,
   shownFiles,
   stepsInHand,
 } from "./outcome.ts";
@@ -116,7 +117,7 @@ export class Lifecycle {
       inputs = { ...news, ...rememberedLeaving(kind, session.learnt, change) };
       this.#pages.judged(this.#label(news), judgement);
       const changed = kind.judge === undefined || preview === true ? [] : refusalsOfChangedFiles(world);
-      const refusals = [...judgement.refusals, ...changed];
+      const refusals = [...judgement.refusals, ...changed, ...(kind.refuses?.(change, olds, session.learnt) ?? [])];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.learn({ checked: [...session.learnt.checked, this.#label(news)] });
       // a host that has left can no longer be asked for its other names
@@ -128,7 +129,7 @@ export class Lifecycle {
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
       // a later resource has undone this one's work: a blocked drain puts server lines back
-      const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(change);
+      const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(changeToPlan(kind, change));
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
       if (this.#isLast && preview === true) {
@@ -144,7 +145,7 @@ export class Lifecycle {
   }
 
   #plan(world: World, change: Change, inputs: Inputs): Step[] {
-    return this.#kind.plan(world, withoutSucceeded(change), inputs);
+    return this.#kind.plan(world, changeToPlan(this.#kind, change), inputs);
   }
 
   /** Looks at the hosts; another machine at a leaving host's address counts as unreachable. */
@@ -186,11 +187,11 @@ export class Lifecycle {
     const kind = this.#kind;
     const nothing: Judgement = { refusals: [], passing: [], notes: [] };
     if (kind.judge === undefined) return nothing;
-    const { refusals, over } = this.#session().learnt.departures ?? noDepartures;
+    const { refusals, over, nodes } = this.#session().learnt.departures ?? noDepartures;
     // any other refusal would be about the wrong host
     if (refusals.length > 0) return { ...nothing, refusals };
     const judged = kind.judge(world, change, before && withoutHosts(before, over), olds);
-    return { ...judged, notes: [...judged.notes, ...Object.values(over).filter((why) => why !== "")] };
+    return joinJudgements([nodes?.told ?? {}, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
   }
 
   /** Would an update follow from the inputs alone? `differs` adds the pending steps. */
@@ -199,7 +200,8 @@ export class Lifecycle {
   }
 
   #changed(olds: Inputs, news: Inputs): boolean {
-    return [this.#kind.list, "membersOut", "lastReturn", ...(this.#kind.also ?? [])].some(
+    const { list, also = [], retiresNodes } = this.#kind;
+    return [list, "membersOut", "lastReturn", ...(retiresNodes ? ["nodesOut"] : []), ...also].some(
       (key) => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]),
     );
   }
@@ -245,7 +247,7 @@ export class Lifecycle {
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
       this.#pages.begun();
       const note = (step: Step, took: string) => {
-        addToRetirements(record, kind, retiringHosts(wanted), step, took);
+        addToRetirements(record, kind, hostsRetiredBy(kind, step, wanted), step, took);
         this.#pages.done(this.#label(news), step);
       };
       const look = async () => {
@@ -340,7 +342,7 @@ export class Lifecycle {
       const wanted = changeFromInputs(
         kind,
         session.settings,
-        withReturns(withMembers(props, { out: membersInInputs(props).out }), {}),
+        withNodes(withReturns(withMembers(props, { out: membersInInputs(props).out }), {}), {}),
         {},
         {},
       );

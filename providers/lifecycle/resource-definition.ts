@@ -8,6 +8,7 @@ import type { HostAddresses } from "../openshift/host/facts.ts";
 import type { PartBrief } from "../pages/outline.ts";
 import type { Departures } from "../preflight/list-of-masters/departures.ts";
 import type { Settings } from "../settings.ts";
+import { Refusal } from "../text/refusal.ts";
 
 /** A map keyed by host name, the resource's further inputs, and those that `check` adds. */
 export type Inputs = Record<string, unknown>;
@@ -27,6 +28,8 @@ export interface ResourceKind {
   readonly list: string;
   /** Names of the further inputs; a change of one is an update. */
   readonly also?: readonly string[];
+  /** It has a part in the retirement of a node: only while that has its Node, or until it has done it once. */
+  readonly retiresNodes?: "while the Node is there" | "until done";
   /** What it has to look at besides. */
   readonly asks?: readonly ExtraFacts[];
   /** What is still to be done; pure. */
@@ -48,6 +51,8 @@ export interface ResourceKind {
    * retirements begun earlier. Without a state there are none, and it finds those that another state began.
    */
   departures?(world: World, change: Change, olds: Inputs): Departures;
+  /** What speaks against the change, where only this resource's own state shows it. */
+  refuses?(change: Change, olds: Inputs, learnt: LearntFacts): Refusal[];
   /** Facts that `check` adds to the inputs, since they are needed when the hosts no longer show them. */
   carry?(world: World, change: Change, news: Inputs, olds: Inputs): Inputs;
   /** What later resources of the run have to know of its inputs. */

@@ -1,6 +1,7 @@
 /** Collects what the resources of a run report, and shows it as pages: the plan, the drift, and the end. */
 import { writeFileSync } from "node:fs";
 import type { Judgement } from "../change/judgement.ts";
+import { leavingNodeNames } from "../change/nodes.ts";
 import { afterReturn } from "../change/returns.ts";
 import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
@@ -46,6 +47,7 @@ export class RunPages {
   readonly #drift: string[] = [];
   readonly #notes = new Set<string>();
   readonly #left = new Set<string>();
+  #room: readonly string[] = [];
   readonly #done: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: RetirementRecord[] = [];
@@ -59,7 +61,8 @@ export class RunPages {
     this.#archive = archive;
   }
 
-  judged(label: string, { notes, routine = [], left = [] }: Judgement): void {
+  judged(label: string, { notes, routine = [], left = [], room = [] }: Judgement): void {
+    if (room.length > 0) this.#room = room;
     for (const note of notes) {
       this.detail(label, `note: ${note}`);
       if (!routine.includes(note)) this.#notes.add(note);
@@ -119,6 +122,7 @@ export class RunPages {
       parts,
       notes: [...leftUndone({ change, before, parts }), ...this.#notes],
       left: [...this.#left],
+      room: this.#room,
       secondsOf: await usualSeconds(this.#archive),
     };
     const planFile = process.env[planVariable];
@@ -170,6 +174,7 @@ export class RunPages {
       retired: retiringHosts(change).filter(
         (name) => before !== undefined && leavingNow(change, before).includes(name),
       ),
+      retiredNodes: leavingNodeNames(change),
       outOfEtcd: leavingMembers(change).filter((name) => hasRole(change.stays, name, "master")),
       joined: change.joins ?? [],
       returned: Object.keys(change.returns ?? {}),

@@ -105,7 +105,12 @@ export class Session {
   }
 
   /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
-  async permit({ stays, leaves, returns }: Pick<Change, "stays" | "leaves" | "returns">): Promise<void> {
+  async permit({
+    stays,
+    leaves,
+    returns,
+    leavingNodes,
+  }: Pick<Change, "stays" | "leaves" | "returns" | "leavingNodes">): Promise<void> {
     await requireEngine();
     const masters = withRole(stays, "master");
     if (this.#lock === undefined) this.record.prepare();
@@ -128,6 +133,7 @@ export class Session {
       leaves: leavingMasters({ leaves }),
       stays: Object.keys(masters),
       ...(members.length > 0 && { members }),
+      ...(leavingNodes && { nodes: Object.keys(leavingNodes) }),
       ...(returns && { returns: Object.keys(returns) }),
     });
   }

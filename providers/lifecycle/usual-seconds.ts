@@ -16,6 +16,8 @@ const measuredSeconds: Partial<Record<Step["do"], number>> = {
   "put-back": 3,
   "delete-finished": 4,
   drain: 8,
+  "drain-node": 12,
+  scale: 4,
   "disable-manifest": 11,
   "stop-leader": 10,
   "remove-member": 8,

@@ -8,13 +8,15 @@ import {
   withMembers,
   withMissedMembers,
 } from "../change/member-inputs.ts";
+import { type NodeInputs, nodesInInputs, withNodes } from "../change/nodes.ts";
 import { withReturns } from "../change/returns.ts";
 import type { Change } from "../change/world.ts";
-import { filterKeys } from "../collections.ts";
+import { filterKeys, sortedKeysJson } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { type Departures, noDepartures } from "../preflight/list-of-masters/departures.ts";
 import { returnCandidates } from "../preflight/list-of-masters/who-returns.ts";
+import type { NodeDepartures } from "../preflight/nodes/departures.ts";
 import type { Settings } from "../settings.ts";
 import {
   addressesOfInput,
@@ -42,7 +44,8 @@ export async function changeToCheck(
     const leaving = leavingForKind(kind, departures, settings, missing);
     const members = membersForKind(kind, departures?.members, settings, olds);
     const inputs = withReturns(withMembers(news, members), { returning: departures?.returns?.returning ?? {} });
-    return { asked: changeFromInputs(kind, settings, inputs, olds, leaving), departures };
+    const whole = withNodes(inputs, nodesForKind(kind, departures?.nodes, olds));
+    return { asked: changeFromInputs(kind, settings, whole, olds, leaving), departures };
   }
   const { out, begun: begunMembers } = membersInInputs(olds);
   const joins = joinCandidates({ masters: addressesOfInput(olds[kind.list]), out, begun: begunMembers }, settings);
@@ -53,8 +56,9 @@ export async function changeToCheck(
   const { world, change } = await session.look(all, new Set(Object.keys(begun)), asks);
   const judged = kind.departures(world, change, olds);
   const inputs = withReturns(withMembers(news, judged.members ?? {}), { returning: judged.returns?.returning ?? {} });
+  const whole = withNodes(inputs, nodesForKind(kind, judged.nodes, olds));
   return {
-    asked: changeFromInputs(kind, settings, inputs, olds, judged.leaves),
+    asked: changeFromInputs(kind, settings, whole, olds, judged.leaves),
     departures: { ...judged, open: judged.isOpen ? withoutHosts(begun, judged.over) : {} },
   };
 }
@@ -92,6 +96,18 @@ function membersForKind(
     : judged;
 }
 
+/** A node leaves while it has its Node. After that each resource does its part once, and never again. */
+function nodesForKind(kind: ResourceKind, judged: NodeDepartures | undefined, olds: Inputs): Partial<NodeInputs> {
+  const done = nodesInInputs(olds).nodesOut;
+  if (judged === undefined) return { nodesOut: done };
+  const isMissed = (name: string): boolean =>
+    kind.retiresNodes === "until done" &&
+    kind.list in olds &&
+    sortedKeysJson(done[name]) !== sortedKeysJson(judged.out[name]);
+  const leavingNodes = Object.keys(judged.out).filter((name) => judged.present.includes(name) || isMissed(name));
+  return { nodesOut: judged.out, leavingNodes };
+}
+
 /** The change of an update: that of the shown plan. A backup or report that failed is made up for. */
 export function plannedChange(
   kind: ResourceKind,
@@ -120,7 +136,7 @@ function plannedLeaving(
 export function rememberedLeaving(
   kind: ResourceKind,
   { departures }: LearntFacts,
-  { leaves, retired = {}, membersOut = {}, joins = [], adopts = [] }: Change,
+  { leaves, retired = {}, membersOut = {}, joins = [], adopts = [], nodesOut = {}, leavingNodes = {} }: Change,
 ): Inputs {
   const leaving = withRole(leaves, "master");
   const isJudge = kind.departures !== undefined;
@@ -134,5 +150,11 @@ export function rememberedLeaving(
   };
   const begun = { ...departures?.open, ...leaving };
   const inputs = Object.keys(retired).length === 0 ? {} : { retired, leaving, ...(isJudge && { begun }) };
-  return withReturns(withMembers(inputs, members), { ...departures?.returns, ...(!isJudge && { begunReturns: {} }) });
+  const nodes = {
+    knownNodes: (isJudge ? departures?.nodes?.known : undefined) ?? {},
+    nodesOut,
+    leavingNodes: Object.keys(leavingNodes),
+  };
+  const returns = { ...departures?.returns, ...(!isJudge && { begunReturns: {} }) };
+  return withNodes(withReturns(withMembers(inputs, members), returns), nodes);
 }

@@ -1,4 +1,4 @@
-/** Takes the leaving masters out of the pools of one haproxy. */
+/** Takes the leaving hosts out of the pools of one haproxy. */
 import type { StepContext } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";

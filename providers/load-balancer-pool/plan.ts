@@ -1,9 +1,10 @@
 /** LoadBalancerPool: server lines in and out, lost ones back, and out and in again around a restart. */
+import { leavingNodeNames } from "../change/nodes.ts";
 import { answeredBalancer, listEditInWords, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
-import { dropHostServers, hostServerEntries, serverEntries } from "../openshift/haproxy/edit.ts";
+import { dropHostServers, type FileEntry, hostServerEntries, serverEntries } from "../openshift/haproxy/edit.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { templatesIn } from "../openshift/haproxy/other-routes.ts";
 import { type KnownLines, knownLinesOf, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
@@ -93,7 +94,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
 /** A name that resolves to a leaving host and to others: neither keeping nor dropping its line would be right. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
-  for (const [name, address] of Object.entries(withRole(change.leaves, "master"))) {
+  for (const [name, address] of Object.entries(withRole(change.leaves, "master", "node"))) {
     const addresses = addressesAtBalancer(facts, address);
     for (const { file, line, section, address: written } of lines) {
       const resolved = facts.aliases[addressPart(written).toLowerCase()] ?? [];
@@ -170,7 +171,7 @@ function balanceSteps(
       drain: canSetState(facts) ? dropped.map(serverOf) : [],
       peers,
       gone: dropped.map(serverOf),
-      up: expectedUp(after, facts, change),
+      up: [...expectedUp(after, facts, change), ...serversBesideNodes(facts, change).flatMap(({ others }) => others)],
       commands: [
         ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
         checkCommand(facts),
@@ -205,7 +206,7 @@ function withoutLeavingServers(
   const dropped: PoolServer[] = [];
   const peers: string[] = [];
   const takesOut: string[] = [];
-  for (const name of Object.keys(withRole(change.leaves, "master"))) {
+  for (const name of Object.keys(withRole(change.leaves, "master", "node"))) {
     const identity = identityAtBalancer(facts, name, change);
     peers.push(...peersOf(hostServerEntries(config, identity), identity));
     const result = dropHostServers(config, identity, change.settings.acknowledge);
@@ -289,6 +290,27 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
       .filter((entry) => !entry.disabled && !entry.weightless)
       .map(serverOf),
   );
+
+/** Each pool in which a leaving node is UP, with the servers that stay there and are UP. */
+export function serversBesideNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
+  const linesOf = (names: readonly string[]): FileEntry[] =>
+    names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
+  const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
+  const sections = new Set(
+    linesOf(leavingNodeNames(change))
+      .filter(isUp)
+      .map(({ section }) => section),
+  );
+  if (sections.size === 0) return [];
+  const going = linesOf(Object.keys(withRole(change.leaves, "master", "node")));
+  const staying = serverEntries(facts.config).filter(
+    (entry) => isUp(entry) && !going.some(({ file, line }) => file === entry.file && line === entry.line),
+  );
+  return [...sections].map((section) => ({
+    section,
+    others: staying.filter((entry) => entry.section === section).map(serverOf),
+  }));
+}
 
 /** haproxy has not loaded our last edit, or runs a server that its files lack; templates hide the latter. */
 function hasStaleServers(facts: BalancerFacts): boolean {

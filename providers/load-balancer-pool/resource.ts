@@ -3,6 +3,7 @@
  * server lines of those that leave and puts lost ones of the others back, checks with `haproxy -c`, reloads, proves the
  * others UP and the API through it, or puts everything back; delete forgets. It never leaves a pool without a server.
  */
+import { isLeavingNode } from "../change/nodes.ts";
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 import { serverEntries } from "../openshift/haproxy/edit.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
@@ -12,6 +13,7 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { usualApiPort } from "../openshift/host/identity.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
+import { escapeControls, firstOfList } from "../text/quote.ts";
 import { putBackInPools } from "./apply-out-of-service.ts";
 import { editPools } from "./apply.ts";
 import { planBalancer, rememberedLines, serversNotUp, unrestorableLines } from "./plan.ts";
@@ -29,15 +31,19 @@ export const loadBalancerPool = {
   },
   outputs: ["pools"],
   list: "servers",
+  retiresNodes: "until done",
   also: ["loadBalancer", "config", "service"],
   plan: (world, change, inputs) => planBalancer(balancerIn(inputs), knownLinesIn(inputs))(world, change),
   brief: (steps, _world, change) => {
     const on = steps.map(({ host }) => host);
     const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
     const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
+    const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
+    const isNodes = gone.every((name) => isLeavingNode(name, change));
+    const pools = isNodes ? escapeControls(firstOfList([...new Set(sections.map(backendOf))], 4)) : "the pools";
     const done = [
       ...(added.length > 0 ? [`${hostsInBrief(added, change)} into the pools`] : []),
-      ...(gone.length > 0 ? [`${hostsInBrief(gone, change)} out${added.length > 0 ? "" : " of the pools"}`] : []),
+      ...(gone.length > 0 ? [`${hostsInBrief(gone, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
     ];
     return {
       what: "balancers",

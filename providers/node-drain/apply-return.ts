@@ -72,7 +72,7 @@ const commandOutcome = (balancer: string, names: readonly string[]): ReturnOutco
   says: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
 });
 
-async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<ReturnOutcome> {
+export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<ReturnOutcome> {
   const by = `\`oc adm uncordon ${nodeNameOf(node, context.change)}\``;
   if (!wanted)
     return { done: false, says: `${node} stays unschedulable, as it was before this run (${by} changes that).` };

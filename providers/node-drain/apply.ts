@@ -17,7 +17,7 @@ import { deletionScript, evictScript } from "./drain-script.ts";
 import { askForBudgets } from "./look.ts";
 import { nodeStanding, nodeStandingInWords } from "./plan.ts";
 
-type DrainStep = Step<"drain">;
+type DrainStep = Step<"drain" | "drain-node">;
 
 /** Seconds between two reports of the pods that are left. */
 const reportSeconds = 15;
@@ -160,7 +160,9 @@ async function blockedDrainInWords(
 ): Promise<string> {
   const { node, timeout } = step;
   const what = elapsed >= timeout ? "is blocked" : "failed";
-  const head = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}; etcd was not touched, and nothing that comes later was done`;
+  const standing = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
+  if (step.do === "drain-node") return `${standing}\n${messageOf(error)}`;
+  const head = `${standing}; etcd was not touched, and nothing that comes later was done`;
   const now =
     step.back === undefined ? await describeWayBack(context, node) : await returnToService(context, node, step.back);
   return [`${head}.`, ...now, messageOf(error)].join("\n");

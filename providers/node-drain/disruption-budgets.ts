@@ -1,5 +1,5 @@
 /** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
-import { clusterShell } from "../openshift/cluster/probe.ts";
+import { clusterShell, podsOfNodesShell } from "../openshift/cluster/probe.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";
@@ -8,7 +8,7 @@ export type Labels = ReadonlyMap<string, string>;
 
 export interface Requirement {
   readonly key: string;
-  /** `In`, `NotIn`, `Exists` or `DoesNotExist`. */
+  /** `In`, `NotIn`, `Exists` or `DoesNotExist`; for Nodes also `Gt` or `Lt`. */
   readonly operator: string;
   readonly values: readonly string[];
 }
@@ -98,7 +98,7 @@ export const budgetProbe = (
 ): string =>
   scriptInParts(`${clusterShell}
 checked budgets o get poddisruptionbudget --all-namespaces -o ${quote(listTemplate(budgetFields))}
-${nodes.map((node) => `checked ${quote(`pods:${node}`)} o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${names[node] ?? node}`)} -o ${quote(listTemplate(podFields))}`).join("\n")}
+${podsOfNodesShell(nodes, names, (first) => listTemplate([first + podFields.join("|")]), "{{.spec.nodeName}}")}
 ${jobs ? `checked jobs o get jobs --all-namespaces -o ${quote(listTemplate(jobFields))}` : ""}`);
 
 /** An answer that is not understood is no answer: a budget that is overlooked would block the drain. */
@@ -229,7 +229,7 @@ export function selectsPod(
   );
 }
 
-function meetsRequirement({ key, operator, values }: Requirement, labels: Labels): boolean {
+export function meetsRequirement({ key, operator, values }: Requirement, labels: Labels): boolean {
   const value = labels.get(key);
   switch (operator) {
     case "In":
@@ -240,6 +240,10 @@ function meetsRequirement({ key, operator, values }: Requirement, labels: Labels
       return value !== undefined;
     case "DoesNotExist":
       return value === undefined;
+    case "Gt":
+      return Number(value) > Number(values[0]);
+    case "Lt":
+      return Number(value) < Number(values[0]);
     default:
       return false;
   }

@@ -5,7 +5,8 @@ import { escapeControls, firstOfList } from "../text/quote.ts";
 import { type Budget, type BudgetFacts, selectsPod } from "./disruption-budgets.ts";
 
 /** Static pods and those of daemon sets stay where they are. */
-const staysOnNode = ({ mirror, owner }: PodFacts): boolean => mirror || owner === "DaemonSet" || owner === "Node";
+export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
+  mirror || owner === "DaemonSet" || owner === "Node";
 const hasEnded = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
 
 /** A pod that a drain has to move. */

@@ -1,7 +1,8 @@
 /** Asks a staying master for the disruption budgets, and for the volumes on leaving hosts. */
 import type { LookAccess } from "../change/look-access.ts";
-import { type Change, type World, isAcceptedGone } from "../change/world.ts";
+import { type Change, isBeyondDraining, type World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
+import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { type Unknown, isReachable } from "../openshift/host/facts.ts";
 import { type KnownHosts, nodeNames } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
@@ -39,7 +40,7 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
   const nodes = Object.keys(withRole(change.leaves, "node")).filter(
     (name) =>
       (cluster.pods[name] ?? []).some((pod) => isEvictable(pod) || isFinished(pod)) &&
-      !isAcceptedGone(name, world, change),
+      !isBeyondDraining(name, world, change),
   );
   const jobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
@@ -57,7 +58,9 @@ export async function lookAtVolumes(session: LookAccess, world: World, change: C
   if (!isReachable(cluster)) return {};
   const hosts = mapValues(withRole(change.leaves, "node"), (address, name) => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
-    return node === undefined || isAcceptedGone(name, world, change) ? undefined : [address, node.address ?? address];
+    return node === undefined || isBeyondDraining(name, world, change)
+      ? undefined
+      : [address, node.address ?? address, ...namesOfNode(node)];
   });
   const [through] = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
   if (Object.keys(hosts).length === 0 || through === undefined) return {};
@@ -73,3 +76,9 @@ export async function lookAtVolumes(session: LookAccess, world: World, change: C
     return { volumes: { unknown: messageOf(error) } };
   }
 }
+
+/** What a local volume may call its host. */
+const namesOfNode = ({ name, called = name, marks }: ClusterNode): string[] => [
+  called,
+  ...(marks?.labels ?? []).flatMap((label) => /^kubernetes\.io\/hostname=(.+)/.exec(label)?.[1] ?? []),
+];

@@ -1,21 +1,23 @@
 /** NodeDrain: cordon, drain, and what becomes of the load balancers when the drain is blocked. */
+import { isLeavingNode } from "../change/nodes.ts";
 import { answeredBalancer, answeredCluster, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
 import { planBalancer } from "../load-balancer-pool/plan.ts";
-import type { PodFacts } from "../openshift/cluster/facts.ts";
+import type { ClusterNode, PodFacts } from "../openshift/cluster/facts.ts";
 import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import { dropHostServers, hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
 import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts";
-import { type HostAddresses, type Unknown, isReachable } from "../openshift/host/facts.ts";
+import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
 import { addressesOf, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
-import type { BudgetFacts } from "./disruption-budgets.ts";
-import { budgetInWords, finishedPodsInTheWay, isEvictable, namespacedName, rehearseDrain } from "./drain-rehearsal.ts";
+import { finishedPodsInTheWay, isEvictable } from "./drain-rehearsal.ts";
+import { evictionOf, planDeletion } from "./plan-eviction.ts";
+import { planNodeDrains } from "./plan-nodes.ts";
 
 /** Leaving hosts that come back into service. */
 export interface ReturningHosts {
@@ -47,19 +49,30 @@ declare module "../change/step.ts" {
 
 type PlannedDrain = Step<"drain">;
 
-/** While the Node exists: cordon, delete finished pods that are in the way, drain. A gone host is only cordoned. */
+/** Nodes are made unschedulable first and drained last, so that no pod moves to a host that leaves. */
 export const planDrain: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
+  const { nodes } = answeredCluster(world);
+  const cordons = nodes.flatMap((node) => (isLeavingNode(node.name, change) ? cordonSteps(node, change) : []));
+  const steps = [...cordons, ...planMasterDrains(world, change), ...planNodeDrains(world, change)];
+  return steps.some(({ line }) => line !== undefined) ? steps.map((step) => ({ line: "drain", ...step })) : steps;
+};
+
+function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change): Step[] {
+  const commands = [sh`oc adm cordon ${nodeNameOf(node, change)}`];
+  const host = stayingMasters(change)[0] ?? "";
+  return unschedulable ? [] : [{ do: "cordon", host, node, title: `make ${node} unschedulable`, commands }];
+}
+
+/** While the Node exists: cordon, delete finished pods that are in the way, drain. A gone host is only cordoned. */
+function planMasterDrains(world: World, change: Change): Step[] {
   const cluster = answeredCluster(world);
   const through = stayingMasters(change)[0] ?? "";
-  const leaving = Object.keys(withRole(change.leaves, "node"));
+  const leaving = Object.keys(withRole(change.leaves, "node")).filter((name) => !isLeavingNode(name, change));
   return leaving.flatMap((node, at): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
-    const commands = [sh`oc adm cordon ${nodeNameOf(node, change)}`];
-    const cordon: Step[] = facts.unschedulable
-      ? []
-      : [{ do: "cordon", host: through, node, title: `make ${node} unschedulable`, commands }];
+    const cordon = cordonSteps(facts, change);
     const pods = (cluster.pods[node] ?? []).filter(isEvictable);
     if ((pods.length === 0 && facts.unschedulable) || isAcceptedGone(node, world, change)) return cordon;
     // hosts that are drained later are put back with it if this drain is blocked
@@ -70,27 +83,6 @@ export const planDrain: Planner = (world, change) => {
       planDrainStep(world, change, { node, others, through, pods, cordons: cordon.length > 0 }),
     ];
   });
-};
-
-function planDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {
-  if (pods.length === 0) return [];
-  const namespaces = [...new Set(pods.map(({ namespace }) => namespace))];
-  return [
-    {
-      do: "delete-finished",
-      host,
-      node,
-      pods: pods.map(({ namespace, name, uid }) => ({ namespace, name, uid })),
-      title: `delete ${pods.length === 1 ? "1 pod" : `${pods.length} pods`} of ${node} that ended and would hold up the drain`,
-      commands: [
-        "# each only while it is the same one and has ended; its logs and local data are lost",
-        ...namespaces.map((namespace) => {
-          const names = pods.filter((pod) => pod.namespace === namespace).map(({ name }) => name);
-          return sh`oc delete pod ${names} -n ${namespace}`;
-        }),
-      ],
-    },
-  ];
 }
 
 interface DrainContext {
@@ -108,46 +100,22 @@ function planDrainStep(
   { node, others, through, pods, cordons }: DrainContext,
 ): PlannedDrain {
   const { timeout, blocked } = change.settings.drain;
-  const risk = (name: string) => change.settings.acknowledge.includes(`${name}:${node}`);
-  const flags = [
-    "--ignore-daemonsets",
-    ...(risk("evict-bare-pods") ? ["--force"] : []),
-    ...(risk("local-data") ? ["--delete-local-data"] : []),
-  ];
+  const { commands, ...eviction } = evictionOf(node, pods, world, change);
   const hosts = filterKeys(addressesOf(change.leaves), (name) => others.includes(name));
   const back = blocked === "leave" ? undefined : { hosts, uncordon: cordons, knownLines: world.knownLines ?? {} };
   return {
     do: "drain",
     host: through,
-    node,
-    flags,
-    timeout,
+    ...eviction,
     back,
-    title: `drain ${node}: ${movingPodsInWords(pods)}`,
     commands: [
-      ...budgetsInWords(node, pods, world.budgets),
-      sh`oc adm drain ${nodeNameOf(node, change)} ${flags} --timeout=${timeout}s`,
+      ...commands,
       `# if it is blocked after ${timeout} s, nothing that comes later is done, etcd is not touched, and`,
       ...(back === undefined
         ? [`#   ${node} stays unschedulable and out of the pools (openshift-masters:drain.blocked is leave)`]
         : returnInWords(world, change, node, back)),
     ],
   };
-}
-
-const movingPodsInWords = (pods: readonly PodFacts[]): string => {
-  const some = pods.slice(0, 5).map(namespacedName);
-  return pods.length === 0
-    ? "no pod to move now"
-    : `${pods.length} to move: ${some.join(", ")}${pods.length > some.length ? ", …" : ""}`;
-};
-
-function budgetsInWords(node: string, pods: readonly PodFacts[], facts: BudgetFacts | Unknown | undefined): string[] {
-  if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];
-  const { blocking, slow } = rehearseDrain(node, pods, facts);
-  return [...blocking, ...slow].map(
-    ({ budget, pods: held }) => `# ${held.length} of them under the budget ${budgetInWords(budget)}`,
-  );
 }
 
 /** What is put back, command by command, as far as it is known beforehand. */
@@ -212,7 +180,9 @@ export interface NodeStanding {
 export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
   const out: string[] = [];
   const unanswered: string[] = [];
-  for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers)) {
+  // most nodes never were in a pool
+  const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
+  for (const [balancer, { kind }] of Object.entries(balancers)) {
     const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
     if (lines === undefined) unanswered.push(balancer);
     else if (lines === 0) out.push(balancer);

@@ -1,14 +1,20 @@
 /**
- * The masters as schedulable nodes: a leaving one is made unschedulable and drained (budgets honoured). A drain that is
- * blocked stops the chain and says what blocks; then, as configured, everything is left as it is, or the node is made
- * schedulable and the master's server lines are put back, proved UP. delete forgets.
+ * Leaving masters and nodes are made unschedulable and drained (budgets honoured). A master's drain that is blocked
+ * stops the chain and says what blocks; then, as configured, everything is left as it is, or the Node is made
+ * schedulable and the server lines are put back, proved UP. A node's stops it once the other nodes are drained. Routers
+ * and the registry are scaled to the hosts that are left. delete forgets.
  */
+import { isLeavingNode } from "../change/nodes.ts";
+import type { Step } from "../change/step.ts";
+import type { Change, World } from "../change/world.ts";
+import { groupBy } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
-import { hostsInBrief } from "../pages/outline.ts";
+import { hostsInBrief, type PartBrief } from "../pages/outline.ts";
 import { firstOfList } from "../text/quote.ts";
 import { cordonNode } from "./apply-cordon.ts";
+import { drainLeavingNode, scaleWorkload } from "./apply-nodes.ts";
 import { deleteFinishedPods, drainNode } from "./apply.ts";
 import { isEvictable, namespacedName } from "./drain-rehearsal.ts";
 import { planDrain } from "./plan.ts";
@@ -17,22 +23,40 @@ export const nodeDrain = {
   type: "NodeDrain",
   name: "drain",
   list: "masters",
-  asks: ["budgets"],
+  retiresNodes: "while the Node is there",
+  asks: ["budgets", "room"],
   plan: planDrain,
-  brief: (steps, { cluster }, change) => {
-    const nodes = [
-      ...new Set(steps.flatMap((step) => ("node" in step && typeof step.node === "string" ? [step.node] : []))),
-    ];
-    const pods = isReachable(cluster) ? nodes.flatMap((node) => (cluster.pods[node] ?? []).filter(isEvictable)) : [];
-    const moves =
-      pods.length === 0
-        ? "no pod moves"
-        : `${countedNoun(pods.length, "pod moves", "pods move")}: ${firstOfList(pods.map(namespacedName), 2)}`;
-    return { what: "drain", on: `${hostsInBrief(nodes, change)}: ${moves}` };
-  },
+  brief: drainInBrief,
   actions: {
     cordon: { apply: cordonNode },
     "delete-finished": { apply: deleteFinishedPods },
     drain: { apply: drainNode },
+    "drain-node": { apply: drainLeavingNode },
+    scale: { apply: scaleWorkload },
   },
 } satisfies ResourceKind;
+
+function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change): PartBrief {
+  const scalings = steps.flatMap((step) =>
+    step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
+  );
+  if (scalings.length > 0) return { what: "scale", on: `${scalings.join(", ")}: no host is left for more` };
+  const nodes = [
+    ...new Set(steps.flatMap((step) => ("node" in step && typeof step.node === "string" ? [step.node] : []))),
+  ];
+  const pods = isReachable(cluster) ? nodes.flatMap((node) => (cluster.pods[node] ?? []).filter(isEvictable)) : [];
+  const count = pods.length === 0 ? "no pod moves" : countedNoun(pods.length, "pod moves", "pods move");
+  const waves = groupBy(
+    steps.flatMap(({ wave }) => wave ?? []),
+    ({ number }) => number,
+  );
+  if (waves.size === 0) {
+    const some = pods.length === 0 ? "" : `: ${firstOfList(pods.map(namespacedName), 2)}`;
+    return { what: "drain", on: `${hostsInBrief(nodes, change)}: ${count}${some}` };
+  }
+  const turns = [
+    nodes.filter((node) => !isLeavingNode(node, change)),
+    ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
+  ].filter((turn) => turn.length > 0);
+  return { what: "drain", on: `${count}: ${turns.map((turn) => hostsInBrief(turn, change)).join(", then ")}` };
+}

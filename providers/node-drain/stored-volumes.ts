@@ -34,7 +34,7 @@ naming() { found=$(o get endpoints --all-namespaces -o ${quote('jsonpath={range 
 checked volumes o get persistentvolumes -o ${quote(`jsonpath={range .items[*]}${volumeFields}{"\\n"}{end}`)}
 checked endpoints naming`);
 
-/** @param hosts those that leave: name → addresses */
+/** @param hosts those that leave: name → addresses and other names */
 export function volumeFacts(
   stdout: string,
   hosts: Readonly<Record<string, readonly string[]>>,
@@ -51,8 +51,9 @@ export function volumeFacts(
     const at = `${namespace === "" ? claim.split("/")[0] : namespace}/${endpoints}`;
     const servers = [...(endpoints === "" ? [] : (servedBy.get(at) ?? [])), ...monitors.split(" ").map(withoutPort)];
     return Object.entries(hosts).flatMap(([host, addresses]): StoredVolume[] => {
-      const only = local !== "" && nodes.split(" ").includes(host);
-      const isNamed = only || [host, ...addresses].some((word) => servers.includes(word));
+      const words = [host, ...addresses];
+      const only = local !== "" && nodes.split(" ").some((node) => words.includes(node));
+      const isNamed = only || words.some((word) => servers.includes(word));
       return isNamed ? [{ name, claim: claim === "/" ? "" : claim, host, only }] : [];
     });
   });

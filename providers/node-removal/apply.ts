@@ -1,6 +1,7 @@
 /** The Node of a leaving host is deleted, and stays away. */
 import { type StepContext, hostOfChange, lookAtCluster, ocAsAdmin } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
+import { isLeavingNode } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
@@ -18,9 +19,9 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
     );
 }
 
-/** Only after its member is gone. */
+/** That of a master only after its member is gone. */
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
-  await requireMemberGone(context, step.node);
+  if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
   await hostOfChange(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
   // the resource's closing look sees it once more

@@ -1,9 +1,11 @@
 /** Plans the end of a leaving host as a node. */
+import { isLeavingNode } from "../change/nodes.ts";
 import { answeredCluster, leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
+import type { ServiceFacts } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 
 declare module "../change/step.ts" {
@@ -14,32 +16,27 @@ declare module "../change/step.ts" {
 }
 
 /** The node service first, so that nothing registers the Node again; then the Node. */
-export const planNodeRemoval: Planner = (world, change) => {
-  const through = stayingMasters(change)[0] ?? "";
-  return Object.keys(withRole(change.leaves, "node")).flatMap((node): Step[] => {
-    const service = leavingMasterFacts(world, change, node)?.nodeService;
+export const planNodeRemoval: Planner = (world, change) =>
+  Object.keys(withRole(change.leaves, "node")).flatMap((node): Step[] => {
+    const facts = leavingMasterFacts(world, change, node);
     const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);
-    const steps: Step[] = [];
-    if (service !== undefined && (service.active || service.enabled)) {
-      const commands = [sh`systemctl disable --now ${service.unit}.service`];
-      steps.push({
-        do: "stop-node-service",
-        host: node,
-        unit: service.unit,
-        title: `stop and disable ${service.unit}`,
-        commands,
-      });
-    }
-    if (there) {
-      const commands = [sh`oc delete node ${nodeNameOf(node, change)}`];
-      steps.push({
-        do: "delete-node",
-        host: through,
-        node,
-        title: `delete the Node ${nodeNameOf(node, change)}`,
-        commands,
-      });
-    }
-    return steps;
+    const isPlain = isLeavingNode(node, change);
+    // only its Node shows that the machine still works for this cluster
+    if (isPlain && !there) return [];
+    // stopping flanneld stops docker, in which a member of etcd may run
+    const flannel = isPlain && !hasRole(change.stays, node, "etcd") ? facts?.flanneld : undefined;
+    const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
+    const name = nodeNameOf(node, change);
+    const host = stayingMasters(change)[0] ?? "";
+    const commands = [sh`oc delete node ${name}`];
+    return there
+      ? [...services, { do: "delete-node", host, node, title: `delete the Node ${name}`, commands }]
+      : services;
   });
-};
+
+function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {
+  if (!active && !enabled) return [];
+  const commands = [sh`systemctl disable --now ${unit}.service`];
+  const notes = requiredBy.length > 0 && { notes: [`systemd stops ${requiredBy.join(", ")} with it`] };
+  return [{ do: "stop-node-service", host, unit, title: `stop and disable ${unit}`, commands, ...notes }];
+}

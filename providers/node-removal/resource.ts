@@ -1,6 +1,6 @@
 /**
- * The Node objects of masters: the leaving host's node service is stopped and disabled, then its Node deleted, and
- * proved to stay away. delete forgets.
+ * The Node objects: a leaving host's node service is stopped and disabled, a leaving node's flanneld too; then its Node
+ * is deleted, and proved to stay away. delete forgets.
  */
 import { disableService } from "../change/apply-context.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -12,10 +12,13 @@ export const nodeRemoval = {
   type: "NodeRemoval",
   name: "nodes",
   list: "masters",
+  retiresNodes: "while the Node is there",
   plan: planNodeRemoval,
   brief: (steps, _world, change) => {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
-    return { what: "node", on: `${hostsInBrief(nodes, change)}: node service off, Node deleted` };
+    const flannel = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
+    const who = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : hostsInBrief(nodes, change);
+    return { what: "node", on: `${who}: node service${flannel ? " and flanneld" : ""} off, Node deleted` };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {

@@ -1,5 +1,6 @@
 /** How masters and etcd stand now, and will after the change, in one line. */
 import { observedMembers, stayingEtcd } from "../change/members.ts";
+import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
@@ -9,6 +10,16 @@ import { countedNoun } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
+  if (change.leavingNodes === undefined) return controlPlaneAfter(world, change, leaving);
+  const nodes = (ifReachable(world.cluster)?.nodes ?? []).filter(
+    ({ name }) => !hasRole(change.stays, name, "master") && !hasRole(change.leaves, name, "master"),
+  );
+  const staying = nodes.filter(({ name }) => !isLeavingNode(name, change));
+  const masters = leaving.length === 0 ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
+  return `nodes ${nodes.length} → ${staying.length} · ${masters}`;
+}
+
+function controlPlaneAfter(world: World, change: Change, leaving: readonly string[]): string {
   const { returns = {} } = change;
   const joins = [...(change.joins ?? []), ...Object.keys(withRole(returns, "etcd"))];
   const back = Object.keys(returns).length;

@@ -1,5 +1,6 @@
 /** A plan as a document with every detail, for programs and for whoever approves it. */
 import { z } from "zod";
+import { leavingNodeNames } from "../change/nodes.ts";
 import { diffInStep, editsOfStep } from "../change/show.ts";
 import { returningMasters } from "../openshift/host/identity.ts";
 import { leavingAs, leavingMembers, withRole } from "../openshift/host/roles.ts";
@@ -59,6 +60,7 @@ export const planSchema = z
       etcd: anyTexts.describe("Its other hosts"),
       membersLeave: anyTexts.optional().describe("Hosts of which only the member of etcd leaves"),
       membersJoin: anyTexts.optional().describe("Masters whose members are joined again"),
+      nodesLeave: anyTexts.optional().describe("Nodes that are retired"),
       mastersReturn: anyTexts.optional().describe("Retired masters that come back"),
     }),
     parts: z.array(partSchema),
@@ -108,7 +110,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
     })),
     accepted: [...accepted],
     leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...plan.left]),
-    toKnow: safe(plan.notes),
+    toKnow: safe([...(plan.room ?? []), ...plan.notes]),
   };
 }
 
@@ -134,6 +136,7 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
     ...(membersLeave.length > 0 && { membersLeave }),
     ...(membersJoin.length > 0 && { membersJoin }),
+    ...(change.leavingNodes && { nodesLeave: leavingNodeNames(change) }),
     ...(change.returns && { mastersReturn: Object.keys(change.returns) }),
   };
 }

@@ -7,6 +7,7 @@ export interface RunEnd {
   /** Names: who left by this run, who was adopted. */
   readonly retired: readonly string[];
   readonly adopted: readonly string[];
+  readonly retiredNodes?: readonly string[];
   /** Masters that were added to those of the stack. */
   readonly added?: readonly string[];
   /** Masters whose members left etcd, and those whose members joined it again. */
@@ -34,9 +35,11 @@ const mostShown = 2;
 
 export function endPage(end: RunEnd): string {
   const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = end;
+  const nodes = end.retiredNodes ?? [];
   const done = [
     ...inState(end.added ?? [], "adopted"),
-    ...inState(retired, "retired"),
+    ...inState([...retired, ...(nodes.length > mostShown ? [] : nodes)], "retired"),
+    ...(nodes.length > mostShown ? [`${nodes.length} nodes are retired`] : []),
     ...inState(end.outOfEtcd ?? [], "out of etcd"),
     ...inState(end.joined ?? [], "in etcd again"),
     ...inState(end.returned ?? [], "back"),

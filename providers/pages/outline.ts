@@ -1,4 +1,5 @@
 /** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
+import { isLeavingNode, leavingNodeNames } from "../change/nodes.ts";
 import { retiredWhen } from "../change/returns.ts";
 import { scheduleOf } from "../change/schedule.ts";
 import type { Step } from "../change/step.ts";
@@ -6,6 +7,7 @@ import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { groupBy, sumOf } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { hasRole, leavingMasters, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
+import { firstOfList } from "../text/quote.ts";
 import { standingAfter } from "./cluster-standing.ts";
 import { countedNoun, shortNames } from "./layout.ts";
 
@@ -35,6 +37,8 @@ export interface Plan {
   readonly notes: readonly string[];
   /** Work that is left to the administrator. */
   readonly left: readonly string[];
+  /** @see Judgement.room */
+  readonly room?: readonly string[];
   /** How long a step may take. */
   readonly secondsOf: (step: Step) => number;
 }
@@ -73,7 +77,10 @@ export function outlineOf(plan: Plan): Outline {
     seconds: sumOf(parts, ({ seconds }) => seconds),
     restoreFrom: last < 0 ? undefined : last + 1,
     goingBack: howToGoBack(plan, leaving),
-    accepted: leaving.length === 0 && (change.joins ?? change.returns) === undefined ? [] : change.settings.acknowledge,
+    accepted:
+      leaving.length === 0 && (change.joins ?? change.returns ?? change.leavingNodes) === undefined
+        ? []
+        : change.settings.acknowledge,
   };
 }
 
@@ -81,6 +88,7 @@ function howToGoBack({ world, change }: Plan, leaving: readonly string[]): strin
   const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
   if (Object.values(change.returns ?? {}).some(({ anew }) => anew)) return "given up by deleting its line";
   if (change.returns !== undefined) return `undone by deleting ${lines(Object.keys(change.returns).length)} again`;
+  if (change.leavingNodes !== undefined) return "a deleted Node comes back only by a scale-up";
   if (leaving.length === 0) return "";
   const masters = leaving.filter((name) => hasRole(change.leaves, name, "master"));
   if (masters.some((name) => isAcceptedGone(name, world, change))) return "going back takes that machine, or a new one";
@@ -112,7 +120,11 @@ export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): s
 export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
   const now = leavingNow(change, before);
-  const earlier = new Set(steps.flatMap(({ takesOut = [] }) => takesOut).filter((name) => !now.includes(name)));
+  const earlier = new Set(
+    steps
+      .flatMap(({ takesOut = [] }) => takesOut)
+      .filter((name) => !now.includes(name) && !isLeavingNode(name, change)),
+  );
   return [...earlier].map((name) => {
     const hosts = steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host);
     return `${name} left earlier and is still named on ${hostsInBrief(hosts, change)}: that is taken out too`;
@@ -128,6 +140,7 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   const all = [
     ...(adopted.length === 0 ? [] : [`Adopt ${adopted.join(", ")}`]),
     ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
+    ...nodesHeadline(change),
     ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
     ...(change.joins ?? []).map((name) => `Join ${named(name)} to etcd again`),
     ...Object.entries(change.returns ?? {}).map(
@@ -139,6 +152,13 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   const stays = stayingMasters(change);
   if (before === undefined) return `Adopt ${countedNoun(stays.length, "master")}: nothing is changed but the backups`;
   return "Mend what is not as it was left";
+}
+
+function nodesHeadline(change: Change): string[] {
+  const [name, ...more] = leavingNodeNames(change);
+  if (name === undefined) return [];
+  if (more.length === 0) return [`Retire the node ${name} (${change.leavingNodes?.[name]?.address ?? ""})`];
+  return [`Retire ${more.length + 1} nodes: ${firstOfList(hostsInBrief([name, ...more], change).split(", "), 40)}`];
 }
 
 function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {
@@ -172,10 +192,14 @@ const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (ste
   });
 
 /** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
-export const hostsInBrief = (names: readonly string[], { stays, leaves, returns, settings }: Change): string =>
-  shortNames([...new Set(names)], Object.keys({ ...stays, ...leaves, ...returns, ...settings.loadBalancers })).join(
-    ", ",
-  );
+export const hostsInBrief = (
+  names: readonly string[],
+  { stays, leaves, returns, leavingNodes, settings }: Change,
+): string =>
+  shortNames(
+    [...new Set(names)],
+    Object.keys({ ...stays, ...leaves, ...returns, ...leavingNodes, ...settings.loadBalancers }),
+  ).join(", ");
 
 export function stepHostsInBrief(steps: readonly Step[], change: Change): string {
   const hosts = steps.map(({ host }) => host);

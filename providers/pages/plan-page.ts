@@ -30,11 +30,11 @@ export function planPage(plan: Plan, footer?: string): string {
     ...labelledItems("left to you", left, most),
     ...labelledItems("to know", notes, most),
   ];
-  const vital = labelledItems("never", neverAgain(plan));
+  const vital = [...labelledItems("never", neverAgain(plan)), ...labelledItems("room", plan.room ?? [], 3)];
   const head = [
     ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
     "",
-    `    ${standing}`,
+    ...wrapText(standing, pageColumns + 1).map((line) => `    ${line}`),
     `    about ${roundDuration(seconds)}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];

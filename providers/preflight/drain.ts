@@ -1,6 +1,7 @@
 /** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet, storage. */
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
-import { type Change, type World, isAcceptedGone } from "../change/world.ts";
+import { isLeavingNode } from "../change/nodes.ts";
+import { type Change, isAcceptedGone, isBeyondDraining, type World } from "../change/world.ts";
 import {
   budgetInWords,
   firstFew,
@@ -10,6 +11,7 @@ import {
   namespacedName,
   rehearseDrain,
 } from "../node-drain/drain-rehearsal.ts";
+import { nodesToDrain } from "../node-drain/plan-nodes.ts";
 import { nodeStanding, nodeStandingInWords } from "../node-drain/plan.ts";
 import { type StoredVolume, isStoragePod } from "../node-drain/stored-volumes.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
@@ -17,10 +19,12 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, refusalTexts } from "../text/refusal.ts";
 
 /** A host that is gone is not drained, but its bare pods are lost all the same. */
 export const checkDrains: PreflightCheck = (world, change) => {
+  // a blocked node does not hold up the drains of the others
+  const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
   const judgements = Object.keys(withRole(change.leaves, "node")).flatMap((name): Judgement[] => {
     // a host that should answer and does not is refused already
     if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [];
@@ -29,11 +33,21 @@ export const checkDrains: PreflightCheck = (world, change) => {
     const risks = { refusals: refuseRiskyPods(name, moves, change.settings.acknowledge), passing: [], notes: [] };
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletes = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
-    if ((moves.length === 0 && !deletes) || isAcceptedGone(name, world, change)) return [risks];
-    return [risks, judgeRehearsal(name, pods, world, change)];
+    if ((moves.length === 0 && !deletes) || isBeyondDraining(name, world, change)) return [risks];
+    const judged = judgeRehearsal(name, pods, world, change);
+    return [risks, goesOn && isLeavingNode(name, change) ? withBlocksAsNotes(judged) : judged];
   });
   return joinJudgements(judgements);
 };
+
+function withBlocksAsNotes({ passing, notes, ...judged }: Judgement): Judgement {
+  const blocks = passing.filter(({ code }) => code === "drain-blocked");
+  return {
+    ...judged,
+    passing: passing.filter((refusal) => !blocks.includes(refusal)),
+    notes: [...refusalTexts(blocks), ...notes],
+  };
+}
 
 function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
   const bare = moves.filter((pod) => pod.owner === "");
@@ -165,7 +179,7 @@ export const checkStoredVolumes: PreflightCheck = (world, change) => {
   const { cluster, volumes = [] } = world;
   if (!isReachable(cluster)) return {};
   const judgements = Object.keys(withRole(change.leaves, "node")).flatMap((name): Partial<Judgement>[] => {
-    if (!cluster.nodes.some((node) => node.name === name) || isAcceptedGone(name, world, change)) return [];
+    if (!cluster.nodes.some((node) => node.name === name) || isBeyondDraining(name, world, change)) return [];
     const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
     if ("unknown" in volumes) {
       const text = `which volumes lie on ${name} could not be asked (${volumes.unknown}); make \`oc get persistentvolumes\` work first`;

@@ -4,6 +4,7 @@
  * since any other refusal would be about the wrong host. Work that an interrupted run has done is never a reason.
  */
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
+import { withLeavingNodes } from "../change/nodes.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { etcdHealth } from "../etcd-membership/health.ts";
 import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
@@ -22,6 +23,7 @@ import { checkAdoption, checkNodeNames } from "./list-of-masters/adopt-declared-
 import { checkReturns } from "./list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
+import { checkLeavingNodes, checkPoolsOfNodes, checkRoutersElsewhere } from "./nodes/checks.ts";
 import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
 import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "./other-files.ts";
 import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
@@ -33,7 +35,19 @@ import {
   refuseUnknownAddresses,
   refuseWrongAddresses,
 } from "./reaching-the-hosts/wrong-addresses.ts";
+import { checkRoom } from "./room.ts";
 import { checkLeftovers, refuseAskingInVain } from "./who-still-asks-a-leaving-master.ts";
+
+/** These have the leaving nodes among the hosts that leave. */
+const checksOfNodesToo = new Set([
+  checkPoolsOfNodes,
+  checkDrains,
+  checkRoom,
+  checkStoredVolumes,
+  checkInventory,
+  checkUndeclaredNodes,
+  checkLeftovers,
+]);
 
 /**
  * @param before the masters of the last `up`; undefined when the cluster is adopted
@@ -80,7 +94,11 @@ export function judgeChange(
     checkLoneServers,
     checkLeavingHosts,
     checkNodeServices,
+    checkLeavingNodes,
+    checkPoolsOfNodes,
+    checkRoutersElsewhere,
     checkDrains,
+    checkRoom,
     checkStoredVolumes,
     checkAuthorities,
     checkInventory,
@@ -96,7 +114,9 @@ export function judgeChange(
     checkWaitingRestarts,
     checkEarlyAcceptance,
   ];
-  const results = checks.map((check) => runCheck(check.name, () => check(world, change, before)));
+  const results = checks.map((check) =>
+    runCheck(check.name, () => check(world, checksOfNodesToo.has(check) ? withLeavingNodes(change) : change, before)),
+  );
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
   const all = joinJudgements(results);
   const [refusals, passing] = [withoutDoubles(all.refusals), withoutDoubles(all.passing)];

@@ -4,6 +4,7 @@
  */
 import { rememberedHostNames } from "../change/host-names.ts";
 import { type MemberChanges, membersInInputs, withoutEmpty } from "../change/member-inputs.ts";
+import { nodesInInputs } from "../change/nodes.ts";
 import { returnsInInputs } from "../change/returns.ts";
 import type { Change, World } from "../change/world.ts";
 import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -27,6 +28,7 @@ import { refuseOtherReturn } from "./list-of-masters/returning-masters.ts";
 import { halfRetiredHosts } from "./list-of-masters/undeclared/verdicts.ts";
 import { judgeAdoptions } from "./list-of-masters/who-is-adopted.ts";
 import { judgeReturns, withSettledReturns } from "./list-of-masters/who-returns.ts";
+import { judgeNodeDepartures, refuseNodesInCompany } from "./nodes/departures.ts";
 
 /** @param before its masters, without those who have left for good */
 function lastUpIn(olds: Inputs, before: HostAddresses | undefined, world: World, change: Change): LastUp {
@@ -58,8 +60,9 @@ export const preflight = {
     ...withoutEmpty({ etcdHosts: addressesOf(etcd.hosts), withoutEtcd: mastersWithoutEtcd({ masters }) }),
   }),
   list: "masters",
+  retiresNodes: "until done",
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
-  asks: ["budgets", "volumes", "leftovers", "survey", "ansible", "git", "forReturn"],
+  asks: ["budgets", "volumes", "room", "leftovers", "survey", "ansible", "git", "forReturn"],
   plan: () => [],
   departures: (world, whole, olds) => {
     const change = withSettledReturns(world, whole, olds);
@@ -73,7 +76,13 @@ export const preflight = {
     const { isOpen } = masters;
     const returns = judgeReturns(world, whole, olds, { isAlone, isOpen });
     const adoptions = judgeAdoptions(world, change, membersBefore(olds), { returning: returns.returning, isOpen });
-    return { ...masters, members: { ...members, ...adoptions }, returns };
+    const nodes = judgeNodeDepartures(world, change, { ...nodesInInputs(olds), ...membersBefore(olds) });
+    const company = refuseNodesInCompany(nodes, {
+      coming: [...members.joins, ...Object.keys(returns.returning)],
+      members: Object.keys(members.leaves),
+    });
+    const refusals = [...masters.refusals, ...nodes.refusals, ...company];
+    return { ...masters, refusals, members: { ...members, ...adoptions }, returns, nodes };
   },
   judge: (world, change, before, olds) => {
     const { known, acknowledged } = lastUpIn(olds, before, world, change);

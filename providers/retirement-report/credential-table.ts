@@ -133,20 +133,24 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
 ];
 
 /** As what a host leaves. Of a `staying master` only the member does, and it keeps its credentials. */
-export type RetiredAs = "master" | "etcd" | "staying master";
+export type RetiredAs = "master" | "etcd" | "node" | "staying master";
+
+/** What only a master or a member of etcd has. */
+const controlPlanePaths = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
 /** Of a host of etcd, only etcd's files and the backups count: the others belong to what it is besides. */
 export function credentialsOf(host: string, backupDirectory: string, as: RetiredAs = "master"): readonly Credential[] {
   if (as === "staying master") return [];
   const table = credentialTable(host, backupDirectory);
   if (as === "master") return table;
-  const ofEtcd = (paths: readonly string[] = []) =>
-    paths.filter((path) => /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path));
+  const isOwn = (path: string): boolean =>
+    as === "node" ? !controlPlanePaths.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
   return table
-    .map((credential) => ({
+    .filter(({ lastUndo }) => as === "etcd" || !lastUndo)
+    .map(({ files = [], folders = [], ...credential }) => ({
       ...credential,
-      files: ofEtcd(credential.files),
-      folders: credential.lastUndo ? (credential.folders ?? []) : ofEtcd(credential.folders),
+      files: files.filter(isOwn),
+      folders: credential.lastUndo ? folders : folders.filter(isOwn),
     }))
     .filter(({ files, folders }) => files.length + folders.length > 0);
 }

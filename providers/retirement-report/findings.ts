@@ -2,6 +2,7 @@
  * Each leftover, with the resource that removes it or with advice for the administrator. A resource counts only if its
  * planned edit really takes the host out of that line: a table of files would promise more than is done.
  */
+import { isLeavingNode } from "../change/nodes.ts";
 import { editsOfStep } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
@@ -22,15 +23,16 @@ import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "./
 
 /** It only leaves etcd, and is declared as something else or is a Node. */
 export const staysOtherwise = (name: string, { cluster }: World, { stays, leaves }: Change): boolean =>
-  !hasRole(leaves, name, "master") &&
+  !hasRole(leaves, name, "master", "node") &&
   (name in stays || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
 
 /** What is looked for, of each leaving host that is still visited. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
   const { stays, leaves, settings } = change;
   const others = Object.fromEntries(Object.keys({ ...stays, ...settings.loadBalancers }).map((name) => [name, ""]));
-  return Object.keys(withRole(leaves, "master", "etcd"))
-    .filter((name) => name in world.hosts)
+  // a node that keeps its member of etcd is still named rightly
+  return Object.keys(withRole(leaves, "master", "etcd", "node"))
+    .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stays))
     .map((name) => {
       if (staysOtherwise(name, world, change))
         return { name, words: memberPatterns(name, identityOf(name, change).addresses) };

@@ -30,12 +30,13 @@ declare module "../change/step.ts" {
 /** Credentials are destroyed before the report, so that it lists what is left. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
-  return Object.keys(withRole(change.leaves, "master", "etcd")).flatMap((host): Step[] => {
+  return Object.keys(withRole(change.leaves, "master", "etcd", "node")).flatMap((host): Step[] => {
     const facts = world.hosts[host];
     const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
-    const destroys =
-      change.settings.credentials === "destroy" && gone === undefined && !staysOtherwise(host, world, change);
     const as = retiredAs(host, change);
+    // no archive holds the credentials of a node
+    const isSaved = as !== "node" && !staysOtherwise(host, world, change);
+    const destroys = change.settings.credentials === "destroy" && gone === undefined && isSaved;
     const there = destroys ? "which credentials are left on it" : "which credentials are on it";
     return [
       ...(destroys ? [destruction(host, change)] : []),
@@ -58,6 +59,7 @@ export const planReport: Planner = (world, change) => {
 
 export function retiredAs(host: string, { stays, leaves }: Change): RetiredAs {
   if (hasRole(leaves, host, "master")) return "master";
+  if (hasRole(leaves, host, "node")) return "node";
   return hasRole(stays, host, "master") ? "staying master" : "etcd";
 }
 

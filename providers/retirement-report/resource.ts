@@ -3,6 +3,7 @@
  * `credentials: destroy` an update first destroys those that an off-host archive holds; otherwise it changes nothing.
  * delete forgets. It never destroys backups, etcd's data or ssh keys.
  */
+import { leavingNodeNames } from "../change/nodes.ts";
 import { proveCluster } from "../cluster-proof/apply.ts";
 import { planProof } from "../cluster-proof/plan.ts";
 import { filterKeys } from "../collections.ts";
@@ -19,12 +20,13 @@ export const retirementReport = {
   name: "report",
   outputs: ["report"],
   list: "masters",
+  retiresNodes: "until done",
   asks: ["leftovers"],
   plan: (world, change) => [...planProof(world, change), ...planReport(world, change)],
   brief: (steps, _world, change) => {
     const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
     if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
-    if (retiringHosts(change).length === 0)
+    if ([...retiringHosts(change), ...leavingNodeNames(change)].length === 0)
       return {
         what: "report",
         on: `Nodes and controllers; who still names the etcd of ${hostsInBrief(leaving, change)}`,
@@ -33,7 +35,7 @@ export const retirementReport = {
     const where = cleared.length === leaving.length ? "there" : `on ${hostsInBrief(cleared, change)}`;
     return {
       what: "report",
-      on: `Nodes and controllers; who still names ${hostsInBrief(leaving, change)}; credentials ${cleared.length === 0 ? "there" : `${where} are destroyed`}`,
+      on: `Nodes and controllers; who still names ${leaving.length > 2 ? "them" : hostsInBrief(leaving, change)}; credentials ${cleared.length === 0 ? "there" : `${where} are destroyed`}`,
     };
   },
   always: true,

@@ -6,6 +6,7 @@ export type RefusalCode =
   | LeavingAskedCode
   | LoadBalancerCode
   | DrainCode
+  | LeavingNodeCode
   | AuthorityCode
   | InventoryCode
   | BackupCode
@@ -149,6 +150,16 @@ type DrainCode =
   | "node-service-stopped"
   | "bare-pods"
   | "local-data";
+
+/** Nodes that leave. */
+type LeavingNodeCode =
+  | "node-unlearnt"
+  | "node-replaced"
+  | "node-not-alone"
+  | "node-runs-etcd"
+  | "pool-unserved"
+  | "room-unanswered"
+  | "no-host-left";
 
 /** Certificate authorities. */
 type AuthorityCode =

@@ -755,7 +755,10 @@ export function worldAfter(world: World, step: Step): World {
           [step.node]: (pods[step.node] ?? []).filter(({ uid }) => !step.pods.some((pod) => pod.uid === uid)),
         },
       }));
+    case "scale":
+      return world;
     case "drain":
+    case "drain-node":
       return withCluster(world, ({ pods }) => ({
         pods: {
           ...pods,
@@ -808,9 +811,10 @@ export function worldAfter(world: World, step: Step): World {
     case "await-endpoints":
       return withCluster(world, ({ endpoints }) => ({ endpoints: { ...endpoints, addresses: step.addresses } }));
     case "stop-node-service":
-      return withMaster(world, step.host, ({ nodeService }) => ({
-        nodeService: nodeService && { ...nodeService, active: false, enabled: false },
-      }));
+      return withMaster(world, step.host, (facts) => {
+        const key = step.unit === "flanneld" ? "flanneld" : "nodeService";
+        return { [key]: facts[key] && { ...facts[key], active: false, enabled: false } };
+      });
     case "delete-node":
       return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((node) => node.name !== step.node) }));
     case "start-node-service":

@@ -81,7 +81,8 @@ export class ImaginaryStack {
       },
       pages: {
         log: { hasEngine: true },
-        judged: (_label: string, { notes, left = [] }: Judgement) => run.notes.push(...notes, ...left),
+        judged: (_label: string, { notes, left = [], room = [] }: Judgement) =>
+          run.notes.push(...notes, ...left, ...room),
         planned: (_kind: unknown, _label: string, steps: readonly Step[]) => planned(steps),
         detail: nothing,
         showEnd: nothing,
@@ -91,7 +92,7 @@ export class ImaginaryStack {
 
   #look(wanted: Change, begun: ReadonlySet<string>): { world: World; change: Change } {
     const seen = (change: Change) => {
-      const visited = { ...allWithRole(change, "master", "etcd"), ...change.returns };
+      const visited = { ...allWithRole(change, "master", "etcd"), ...change.returns, ...change.leavingNodes };
       const world = { ...this.world, hosts: filterKeys(this.world.hosts, (name) => name in visited) };
       return { world, change: withSeenNames(world, change) };
     };

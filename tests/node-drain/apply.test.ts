@@ -172,7 +172,7 @@ class Played {
 type AppliedDrain = Step<"drain">;
 const withBlockedDrain = (blocked: "leave" | "put-back"): Change => ({
   ...change,
-  settings: { ...change.settings, drain: { timeout: 300, blocked } },
+  settings: { ...change.settings, drain: { atOnce: 1, timeout: 300, blocked } },
 });
 /** As NodeDrain does it: everything that is planned, in its order. */
 async function carriedOut(played: Played, of: Change): Promise<void> {

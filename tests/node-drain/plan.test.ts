@@ -75,7 +75,7 @@ const cordoned = (state: World): World =>
   }));
 const withPutBack = (wanted: Change): Change => ({
   ...wanted,
-  settings: { ...wanted.settings, drain: { timeout: 300, blocked: "put-back" } },
+  settings: { ...wanted.settings, drain: { atOnce: 1, timeout: 300, blocked: "put-back" } },
 });
 
 describe("preview rehearses the drain", () => {

@@ -23,16 +23,44 @@ checked leases o get leases -n kube-system -o ${quote('jsonpath={range .items[*]
 /** Nothing but who leads the controllers: cheap enough to be asked every second. */
 export const leasesProbe = (): string => scriptInParts(`${clusterShell}\n${askLeases}`);
 
+/** Up to so many Nodes, the pods of each are asked for on their own. */
+const mostAskedSingly = 4;
+
+/**
+ * The parts `pods:<host>`. For many hosts all pods are listed once, each with its Node in front, and sorted out there.
+ * @param names the names of their Nodes, where those differ
+ * @param format the output of `oc get`, with this text at the start of each pod's line
+ * @param nodeField a pod's Node in that format
+ */
+export function podsOfNodesShell(
+  hosts: readonly string[],
+  names: Readonly<Record<string, string>>,
+  format: (first: string) => string,
+  nodeField: string,
+): string {
+  const parts = (ask: (node: string) => string): string =>
+    hosts.map((host) => `checked ${quote(`pods:${host}`)} ${ask(names[host] ?? host)}`).join("\n");
+  if (hosts.length <= mostAskedSingly)
+    return parts(
+      (node) =>
+        `o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${node}`)} -o ${quote(format(""))}`,
+    );
+  return `all=$(timeout 45 oc get pods --all-namespaces -o ${quote(format(`${nodeField} `))} 2>&1); code=$?
+pods_of() { [ $code = 0 ] || { printf '%s\\n' "$all" | tail -n 2; return $code; }
+  printf '%s\\n' "$all" | NODE="$1 " awk 'index($0, ENVIRON["NODE"]) == 1 { sub(/^[^ ]* /, ""); print; next } $0 == "end"'; }
+${parts((node) => `pods_of ${quote(node)}`)}`;
+}
+
 /**
  * What the cluster says of itself, asked on one master as system:admin. `leaving` hosts' pods are listed too.
  * @param nodes names of their Nodes, where those are others
  */
 export function clusterProbe(leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string {
-  const pods = `{range .items[*]}{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
+  const pods = `{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
   const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"|"}{.spec.taints}{"|"}{.metadata.annotations.${returnedAnnotation}}{"\\n"}{end}`;
   return scriptInParts(`${clusterShell}
 checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
 checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}
 ${askLeases}
-${leaving.map((name) => `checked ${quote(`pods:${name}`)} o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${nodes[name] ?? name}`)} -o ${quote(`jsonpath=${pods}`)}`).join("\n")}`);
+${podsOfNodesShell(leaving, nodes, (first) => `jsonpath={range .items[*]}${first}${pods}`, "{.spec.nodeName}")}`);
 }

@@ -8,7 +8,7 @@ import { isIpLiteral } from "../host/addresses.ts";
 import { scriptInParts } from "../host/framed-answers.ts";
 import type { KnownHosts } from "../host/identity.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
-import { allWithRole } from "../host/roles.ts";
+import { addressesOf, allWithRole } from "../host/roles.ts";
 import { sharedAddressShell, standbyShell } from "./standby.ts";
 import { apiThroughBalancer } from "./switch.ts";
 
@@ -124,21 +124,23 @@ export interface BalancerProbe {
   readonly api: string;
   /** The load balancer's own address. */
   readonly address: string;
-  /** Names of masters that only DNS can tell the addresses of. */
+  /** Names of masters and leaving nodes that only DNS can tell the addresses of. */
   readonly names: readonly string[];
 }
 
 /** From the configuration. */
 export const balancerProbeOptions = (
   entry: HaproxySettings,
-  change: Pick<KnownHosts, "stays" | "leaves">,
+  change: Pick<KnownHosts, "stays" | "leaves" | "leavingNodes">,
   api = apiThroughBalancer(entry),
 ): BalancerProbe => ({
   config: entry.config,
   service: entry.service,
   api,
   address: entry.address,
-  names: Object.values(allWithRole(change, "master")).filter((address) => !isIpLiteral(address)),
+  names: Object.values({ ...allWithRole(change, "master"), ...addressesOf(change.leavingNodes ?? {}) }).filter(
+    (address) => !isIpLiteral(address),
+  ),
 });
 
 export function balancerProbe(options: BalancerProbe): string {

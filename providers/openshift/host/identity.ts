@@ -41,14 +41,16 @@ export interface KnownHosts {
   readonly down?: readonly string[];
   /** Retired masters that come back. Until that is done they neither stay nor leave. */
   readonly returns?: ClusterHosts;
+  /** Nodes whose lines were deleted. They are no concern of the control plane, and so are not among `leaves`. */
+  readonly leavingNodes?: ClusterHosts;
   /** Absent: none of them has another name. */
   readonly called?: Readonly<Record<string, HostNames>>;
 }
 
 /** A host with all its names. One that leaves may have given its name to another since. */
-export function identityOf(name: string, { stays, leaves, returns, called }: KnownHosts): HostIdentity {
+export function identityOf(name: string, { stays, leaves, returns, leavingNodes, called }: KnownHosts): HostIdentity {
   const { node = name, others = [], apiPort } = called?.[name] ?? {};
-  const address = (leaves[name] ?? stays[name] ?? returns?.[name])?.address ?? name;
+  const address = (leaves[name] ?? stays[name] ?? returns?.[name] ?? leavingNodes?.[name])?.address ?? name;
   const all = [address, ...(node === name ? [] : [node]), ...others];
   return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
 }

@@ -28,6 +28,9 @@ export const asMasters = (hosts: HostAddresses): ClusterHosts =>
 export const asMembers = (hosts: HostAddresses): ClusterHosts =>
   mapValues(hosts, (address): ClusterHost => ({ address, roles: ["etcd"] }));
 
+export const asNodes = (hosts: HostAddresses): ClusterHosts =>
+  mapValues(hosts, (address): ClusterHost => ({ address, roles: ["node"] }));
+
 export const withoutEtcdRole = (hosts: ClusterHosts, names: readonly string[]): ClusterHosts =>
   mapValues(hosts, (host, name) =>
     names.includes(name) ? { ...host, roles: host.roles.filter((role) => role !== "etcd") } : host,

@@ -27,6 +27,7 @@ import {
   differingMachine,
   isTraceUnknown,
 } from "../host-identities.ts";
+import type { NodeDepartures } from "../nodes/departures.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
 
@@ -45,6 +46,7 @@ export interface Departures {
   readonly members?: MemberChanges;
   /** Retired masters that come back. */
   readonly returns?: Returns;
+  readonly nodes?: NodeDepartures;
 }
 
 export const noDepartures: Departures = { leaves: {}, named: {}, over: {}, refusals: [], isOpen: false };

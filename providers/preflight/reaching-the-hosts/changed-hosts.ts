@@ -74,7 +74,8 @@ const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*
 export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, returns, settings }) => ({
   notes: settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
-    if (!hasRole({ ...stays, ...returns }, name, "master") && !(name in settings.etcd.hosts)) return [];
+    const mayLeave = name in settings.etcd.hosts || (settings.retireNodes && name in settings.nodes);
+    if (!hasRole({ ...stays, ...returns }, name, "master") && !mayLeave) return [];
     return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
   }),
 });

@@ -1,18 +1,25 @@
 /** The machine at a leaving host's address is touched only if it is still that host. */
 import { hasMember, stayingEtcd } from "../../change/members.ts";
+import { isLeavingNode, leavingNodeNames } from "../../change/nodes.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
-import { isReachable } from "../../openshift/host/facts.ts";
+import type { ClusterNode } from "../../openshift/cluster/facts.ts";
+import { mayBeSameHost } from "../../openshift/host/addresses.ts";
+import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { hasRole, retiringHosts } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { escapeControls } from "../../text/quote.ts";
 import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
+import { ownNodeName } from "../nodes/known-nodes.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or it serves something else by now. */
 export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
-  const others = retiringHosts(change).flatMap((name): [string, { unreachable: string }][] => {
-    const facts = world.hosts[name];
-    const why = isReachable(facts) ? whyForeign(name, facts, { world, change, known }) : undefined;
-    return why === undefined ? [] : [[name, { unreachable: why }]];
-  });
+  const others = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap(
+    (name): [string, { unreachable: string }][] => {
+      const facts = world.hosts[name];
+      const why = isReachable(facts) ? whyForeign(name, facts, { world, change, known }) : undefined;
+      return why === undefined ? [] : [[name, { unreachable: why }]];
+    },
+  );
   return others.length === 0 ? world : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(others) } };
 }
 
@@ -23,6 +30,7 @@ interface MachineQuestion {
 }
 
 function whyForeign(name: string, facts: MasterFacts, { world, change, known }: MachineQuestion): string | undefined {
+  if (isLeavingNode(name, change)) return whyOtherNodeMachine(name, facts, world, change);
   const address = change.leaves[name]?.address ?? name;
   const other = differingMachine(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
@@ -49,4 +57,24 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
   if (isTraceUnknown(world, change)) return true;
   const { members, node, serves } = clusterTraceOf(name, world, change);
   return members.length > 0 || node !== undefined || serves;
+}
+
+/** The machine at a leaving node's address must be the one that was there, and that of its Node. */
+function whyOtherNodeMachine(
+  name: string,
+  { identity }: MasterFacts,
+  world: World,
+  change: Change,
+): string | undefined {
+  const at = `at ${change.leavingNodes?.[name]?.address ?? name} answers another machine`;
+  const other = differingMachine(identity.machineId, change.nodesOut?.[name]?.machine);
+  if (other !== undefined) return `${at}: ${other}`;
+  const nodes = ifReachable(world.cluster)?.nodes ?? [];
+  const own = nodes.find((node) => node.name === name);
+  const isCalled = (node: ClusterNode): boolean =>
+    [identity.hostname, identity.fullName ?? ""].some((hostname) => mayBeSameHost(hostname, ownNodeName(node)));
+  if (own === undefined || isCalled(own)) return undefined;
+  // clones of one image share their machine id
+  const isAnother = nodes.some(isCalled) || differingMachine(identity.machineId, own.machine) !== undefined;
+  return isAnother ? `${at}: it calls itself ${escapeControls(identity.hostname)}` : undefined;
 }

@@ -1,0 +1,31 @@
+/** Asks a master that stays what pods want and Nodes offer. */
+import type { LookAccess } from "../../change/look-access.ts";
+import { isLeavingNode } from "../../change/nodes.ts";
+import type { Change, World } from "../../change/world.ts";
+import type { ClusterNode } from "../../openshift/cluster/facts.ts";
+import { ifReachable, isReachable, type Unknown } from "../../openshift/host/facts.ts";
+import { withRole } from "../../openshift/host/roles.ts";
+import { askHost, type RemoteHost } from "../../remote/host/host.ts";
+import { isEvictable } from "../drain-rehearsal.ts";
+import { roomFacts, type RoomFacts } from "./facts.ts";
+import { allPodsSeconds, roomProbe } from "./probe.ts";
+
+/** Bytes of an answer that are taken, as base64: enough for 100,000 pods. */
+const largestRoomAnswer = 2 ** 27;
+
+/** Never throws: what could not be asked is `unknown`, with the reason. */
+export async function askForRoom(host: RemoteHost, script: string): Promise<RoomFacts | Unknown> {
+  const options = { what: "asking what pods want", deadline: allPodsSeconds + 30, limit: largestRoomAnswer };
+  const facts = await askHost(host, script, options, roomFacts);
+  return "unreachable" in facts ? { unknown: facts.unreachable } : facts;
+}
+
+/** Reads `world.room`, if a node that leaves has its Node, or a leaving master has a pod that moves. */
+export async function lookAtRoom(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+  const cluster = ifReachable(world.cluster);
+  const [through] = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
+  const matters = ({ name }: ClusterNode): boolean =>
+    isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
+  if (through === undefined || cluster?.nodes.some(matters) !== true) return {};
+  return { room: await askForRoom(session.host(...through), roomProbe()) };
+}

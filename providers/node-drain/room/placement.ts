@@ -1,0 +1,159 @@
+/** Where the pods of leaving hosts would go, by the scheduler's hard rules. */
+import { groupBy, sumOf } from "../../collections.ts";
+import { type Labels, meetsRequirement } from "../disruption-budgets.ts";
+import { staysOnNode } from "../drain-rehearsal.ts";
+import type { Amounts, RoomFacts, RoomNode, RoomPod } from "./facts.ts";
+
+/** A pod for which no host is left. */
+export interface UnplacedPod {
+  readonly pod: RoomPod;
+  readonly why: string;
+}
+
+export interface Placement {
+  /** The pods that are made anew elsewhere. */
+  readonly moving: readonly RoomPod[];
+  readonly unplaced: readonly UnplacedPod[];
+  /** The hosts that stay and that one of them may use, with what is free there now. */
+  readonly free: Amounts & { readonly hosts: number };
+  /** The share of the memory that pods ask for: on these hosts and the leaving ones, and afterwards on these alone. */
+  readonly memoryShare: readonly [now: number, afterwards: number];
+}
+
+/** A host that stays, as it fills. */
+interface FillingHost {
+  readonly node: RoomNode;
+  readonly ports: Set<string>;
+  cpu: number;
+  memory: number;
+  pods: number;
+}
+
+/** Sums of thousandths of a processor are not exact. */
+const cpuRounding = 1e-6;
+
+/**
+ * @param leaving the names of the Nodes that leave
+ * @param first pods that are placed before the others, also if they are waiting for a host already
+ */
+export function placePods(
+  { nodes, pods: all }: RoomFacts,
+  leaving: ReadonlySet<string>,
+  first: (pod: RoomPod) => boolean,
+): Placement {
+  const pods = all.filter(({ ending }) => !ending);
+  const byNode = groupBy(pods, ({ node }) => node);
+  const moving = pods.filter((pod) => (leaving.has(pod.node) ? isMadeAnew(pod) : pod.node === "" && first(pod)));
+  const hosts = nodes
+    .filter(({ name, takesPods }) => takesPods && !leaving.has(name))
+    .map((node) => fillingHost(node, byNode.get(node.name) ?? []));
+  const usable = hosts.filter(({ node }) => moving.some((pod) => suitsLabels(pod, node) && bearsTaints(pod, node)));
+  const left = (what: keyof Amounts): number => sumOf(usable, (host) => Math.max(0, host[what]));
+  const free = { hosts: usable.length, cpu: left("cpu"), memory: left("memory") };
+  const staying = usable.map(({ node }) => node);
+  const share = (over: readonly RoomNode[], besides: readonly RoomPod[]): number => {
+    const asking = [...over.flatMap(({ name }) => byNode.get(name) ?? []), ...besides];
+    return (
+      sumOf(asking, ({ asks }) => asks.memory) /
+      Math.max(
+        1,
+        sumOf(over, ({ offers }) => offers.memory),
+      )
+    );
+  };
+
+  const nodeByName = new Map(nodes.map((node) => [node.name, node]));
+  const neighbours = groupBy(
+    pods.flatMap((pod) => {
+      const node = leaving.has(pod.node) ? undefined : nodeByName.get(pod.node);
+      return node === undefined ? [] : [{ pod, node }];
+    }),
+    ({ pod }) => pod.namespace,
+  );
+  const inOrder = moving.toSorted((a, b) => Number(first(b)) - Number(first(a)) || b.asks.memory - a.asks.memory);
+  const unplaced = inOrder.flatMap((pod): UnplacedPod[] => {
+    const others = neighbours.get(pod.namespace);
+    const host = hostFor(pod, hosts, others ?? []);
+    if (typeof host === "string") return [{ pod, why: host }];
+    putOn(host, pod);
+    if (others === undefined) neighbours.set(pod.namespace, [{ pod, node: host.node }]);
+    else others.push({ pod, node: host.node });
+    return [];
+  });
+  const going = nodes.filter(({ name }) => leaving.has(name));
+  return { moving, unplaced, free, memoryShare: [share([...staying, ...going], []), share(staying, moving)] };
+}
+
+const isMadeAnew = (pod: RoomPod): boolean => pod.owner !== "" && !staysOnNode(pod);
+
+function fillingHost(node: RoomNode, pods: readonly RoomPod[]): FillingHost {
+  const host = { node, ports: new Set<string>(), ...node.offers };
+  for (const pod of pods) putOn(host, pod);
+  return host;
+}
+
+function putOn(host: FillingHost, { asks, hostPorts }: RoomPod): void {
+  host.cpu -= asks.cpu;
+  host.memory -= asks.memory;
+  host.pods -= 1;
+  for (const port of hostPorts) host.ports.add(port);
+}
+
+/** The host with most memory free among those that fit; or else the rule that the last of them fail. */
+function hostFor(
+  pod: RoomPod,
+  hosts: readonly FillingHost[],
+  neighbours: readonly { readonly pod: RoomPod; readonly node: RoomNode }[],
+): FillingHost | string {
+  const { cpu, memory } = pod.asks;
+  const avoided = pod.apart.map(({ by, from }) => {
+    const meant = neighbours.filter((other) => from.every((rule) => meetsRequirement(rule, other.pod.labels)));
+    return { by, values: new Set(meant.flatMap(({ node }) => node.labels.get(by) ?? [])) };
+  });
+  const isApart = ({ node }: FillingHost): boolean =>
+    avoided.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
+  const wanted = [...pod.selector].map((label) => label.join("=")).join(", ");
+  const rules: readonly (readonly [why: string, fits: (host: FillingHost) => boolean])[] = [
+    ["no host that stays is Ready and schedulable", () => true],
+    [`no host that stays has ${wanted}`, ({ node }) => hasLabels(node, pod.selector)],
+    ["no host that stays meets its node affinity", ({ node }) => suitsLabels(pod, node)],
+    ["its hosts have taints that it does not tolerate", ({ node }) => bearsTaints(pod, node)],
+    [
+      `its host ports (${pod.hostPorts.join(", ")}) are taken`,
+      ({ ports }) => !pod.hostPorts.some((port) => ports.has(port)),
+    ],
+    ["its anti-affinity leaves no host", isApart],
+    ["its hosts have all the pods that they may have", (host) => host.pods >= 1],
+    [`none of its hosts has ${cpuInWords(cpu)} free`, (host) => cpu === 0 || host.cpu + cpuRounding >= cpu],
+    [`none of its hosts has ${memoryInWords(memory)} free`, (host) => memory === 0 || host.memory >= memory],
+  ];
+  let fitting = hosts;
+  for (const [why, fits] of rules) {
+    fitting = fitting.filter(fits);
+    if (fitting.length === 0) return why;
+  }
+  return fitting.reduce((best, host) => (host.memory > best.memory ? host : best));
+}
+
+const hasLabels = ({ labels }: RoomNode, wanted: Labels): boolean =>
+  [...wanted].every(([key, value]) => labels.get(key) === value);
+
+/** Its node selector and its node affinity allow that Node. */
+export const suitsLabels = ({ selector, near }: RoomPod, node: RoomNode): boolean =>
+  hasLabels(node, selector) &&
+  (near.length === 0 || near.some((term) => term.every((rule) => meetsRequirement(rule, node.labels))));
+
+const bearsTaints = ({ tolerations }: RoomPod, { taints }: RoomNode): boolean =>
+  taints.every(
+    (taint) =>
+      taint.effect === "PreferNoSchedule" ||
+      tolerations.some(
+        ({ key, value, effect, anyValue }) =>
+          [taint.key, ""].includes(key) && [taint.effect, ""].includes(effect) && (anyValue || value === taint.value),
+      ),
+  );
+
+export const cpuInWords = (cpu: number): string => `${Number(cpu.toFixed(2))} CPU`;
+
+export const memoryInWords = (bytes: number): string =>
+  bytes < 2 ** 30 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${Number((bytes / 2 ** 30).toFixed(1))} GiB`;

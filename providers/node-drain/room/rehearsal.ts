@@ -1,0 +1,71 @@
+/** Is there room for what a change moves, and which routers and registries have to be fewer? */
+import { leavingNodeNames } from "../../change/nodes.ts";
+import type { Change } from "../../change/world.ts";
+import { groupBy } from "../../collections.ts";
+import { nodeNameOf } from "../../openshift/host/identity.ts";
+import { withRole } from "../../openshift/host/roles.ts";
+import type { RoomFacts, RoomPod } from "./facts.ts";
+import { type Placement, placePods, suitsLabels, type UnplacedPod } from "./placement.ts";
+
+/** What `oc scale` is given for a router or the registry. */
+export interface Workload {
+  readonly namespace: string;
+  readonly kind: "deploymentconfig" | "deployment" | "replicationcontroller";
+  readonly name: string;
+}
+
+/** Hosts are left for only `to` of its pods. */
+export interface Scaling {
+  readonly workload: Workload;
+  readonly from: number;
+  readonly to: number;
+  readonly why: string;
+}
+
+export interface RoomRehearsal extends Placement {
+  readonly scalings: readonly Scaling[];
+  /** The pods without a host that no scaling takes away. */
+  readonly pending: readonly UnplacedPod[];
+}
+
+/** As `oc adm router` makes one, which openshift-ansible calls. */
+export const isRouterPod = ({ namespace, labels, images }: RoomPod): boolean =>
+  (namespace === "default" && labels.has("router")) || images.some((image) => /haproxy-router\b/.test(image));
+
+/** Undefined for any pod but those of a router or the registry. */
+export function infrastructureOf(pod: RoomPod): Workload | undefined {
+  const { namespace, owner, controller, config, labels } = pod;
+  if (!isRouterPod(pod) && !(namespace === "default" && labels.has("docker-registry"))) return undefined;
+  if (owner === "ReplicationController")
+    return config === ""
+      ? { namespace, kind: "replicationcontroller", name: controller }
+      : { namespace, kind: "deploymentconfig", name: config };
+  return owner === "ReplicaSet" && labels.has("pod-template-hash")
+    ? { namespace, kind: "deployment", name: controller.replace(/-[^-]+$/, "") }
+    : undefined;
+}
+
+/** Empty for a pod of none. */
+export const workloadKey = (workload: Workload | undefined): string =>
+  workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
+
+/** Only what may run on a leaving node is scaled: a master's pods are not, since the master may come back. */
+export function rehearseRoom(facts: RoomFacts, change: Change): RoomRehearsal {
+  const nodesOf = (names: readonly string[]): Set<string> => new Set(names.map((name) => nodeNameOf(name, change)));
+  const plain = nodesOf(leavingNodeNames(change));
+  const going = facts.nodes.filter(({ name }) => plain.has(name));
+  const scalable = new Set(
+    facts.pods.filter((pod) => !pod.ending && infrastructureOf(pod) && going.some((node) => suitsLabels(pod, node))),
+  );
+  const placement = placePods(facts, nodesOf(Object.keys(withRole(change.leaves, "node"))), (pod) => scalable.has(pod));
+  const keyOf = (pod: RoomPod): string => workloadKey(infrastructureOf(pod));
+  const without = placement.unplaced.filter(({ pod }) => scalable.has(pod));
+  const scalings = [...groupBy(without, ({ pod }) => keyOf(pod))].flatMap(([key, some]): Scaling[] => {
+    const [{ pod, why }] = some;
+    const workload = infrastructureOf(pod);
+    const from = facts.pods.filter((other) => !other.ending && keyOf(other) === key).length;
+    return workload === undefined ? [] : [{ workload, from, to: from - some.length, why }];
+  });
+  const scaled = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
+  return { ...placement, scalings, pending: placement.unplaced.filter(({ pod }) => !scaled.has(keyOf(pod))) };
+}

@@ -1,0 +1,102 @@
+/** May these nodes leave? What holds for masters too is judged in `drain.ts` and `room.ts`. */
+import { joinJudgements, type Judgement, type PreflightCheck, trueUnlessRefused } from "../../change/judgement.ts";
+import { leavingNodeNames } from "../../change/nodes.ts";
+import { type Change, isAcceptedGone, isBeyondDraining, type World } from "../../change/world.ts";
+import { serversBesideNodes } from "../../load-balancer-pool/plan.ts";
+import { isEvictable } from "../../node-drain/drain-rehearsal.ts";
+import { isRouterPod } from "../../node-drain/room/rehearsal.ts";
+import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
+import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
+import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { hostsOfStayingMembers, nodeNameOf } from "../../openshift/host/identity.ts";
+import { type MasterFacts, runsEtcd } from "../../openshift/master/facts.ts";
+import { hostsInBrief } from "../../pages/outline.ts";
+import { escapeControls } from "../../text/quote.ts";
+import { Refusal, unlessRefused } from "../../text/refusal.ts";
+
+/** Each must answer, and be able to end its pods; a member of etcd there is told. */
+export const checkLeavingNodes: PreflightCheck = (world, change) => {
+  const cluster = ifReachable(world.cluster);
+  if (cluster === undefined || cluster.unknown.length > 0) return {};
+  const judgements = leavingNodeNames(change).map((name): Partial<Judgement> => {
+    const node = cluster.nodes.find((candidate) => candidate.name === name);
+    if (node === undefined)
+      return {
+        notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
+      };
+    const facts = world.hosts[name];
+    if (!isReachable(facts)) return judgeSilentNode(name, facts?.unreachable ?? "it was not looked at", world, change);
+    const moves = (cluster.pods[name] ?? []).some(isEvictable);
+    return joinJudgements([
+      moves && !node.ready ? refuseNotReady(name, facts) : {},
+      judgeMemberThere(name, facts, change),
+    ]);
+  });
+  const keeps = change.settings.credentials === "destroy" && judgements.length > 0;
+  const kept = "no credential is destroyed on a node, since no archive holds them: the report has the commands";
+  return joinJudgements([...judgements, { notes: keeps ? [kept] : [] }]);
+};
+
+function judgeSilentNode(name: string, why: string, world: World, change: Change): Partial<Judgement> {
+  const risk = `host-gone:${name}`;
+  if (isAcceptedGone(name, world, change))
+    return {
+      notes: [
+        `${name} is gone (${escapeControls(why)}), as acknowledged: ${isBeyondDraining(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
+      ],
+    };
+  const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`${risk}\`; then nothing is switched off there, and it is drained only while its Node is Ready`;
+  return { refusals: [new Refusal("leaving-unreachable", text, { about: name, risks: [risk] })] };
+}
+
+function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<Judgement> {
+  const mend = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
+  const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${mend}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
+  return { passing: [new Refusal("node-service-stopped", text, { about: name })] };
+}
+
+function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Partial<Judgement> {
+  const isMember = name in hostsOfStayingMembers(change);
+  if (isMember && facts.pods.includes("etcd.yaml")) {
+    const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
+    return { refusals: [new Refusal("node-runs-etcd", text, { about: name })] };
+  }
+  if (isMember)
+    return {
+      left: [`${name} keeps its member of etcd, so keep the machine running; its line in etcd.hosts retires that`],
+    };
+  return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
+}
+
+/** A pool in which a leaving node serves must keep a server that is UP. */
+export const checkPoolsOfNodes: PreflightCheck = (world, change) => ({
+  passing: Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+    const pools = isReachable(facts) ? (unlessRefused(() => serversBesideNodes(facts, change)) ?? []) : [];
+    return pools
+      .filter(({ others }) => others.length === 0)
+      .map(({ section }) => {
+        const text = `${balancer}: only hosts that leave are UP in ${escapeControls(section)}: first run a router on a host that stays, with a server line there`;
+        return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
+      });
+  }),
+});
+
+/** Clients may reach a router by DNS, or through a load balancer whose pools are not ours to edit. */
+export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, change) => {
+  const routers = room === undefined || "unknown" in room ? [] : room.pods.filter(isRouterPod);
+  const isInPool = (name: string): boolean =>
+    Object.values(balancers).some(
+      (facts) =>
+        isReachable(facts) &&
+        trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0),
+    );
+  const hosts = leavingNodeNames(change).filter(
+    (name) => routers.some(({ node }) => node === nodeNameOf(name, change)) && !isInPool(name),
+  );
+  if (hosts.length === 0) return {};
+  return {
+    left: [
+      `no declared haproxy has the router on ${hostsInBrief(hosts, change)}: take it out of DNS or your load balancer before this is run`,
+    ],
+  };
+};

@@ -1,0 +1,58 @@
+/** Who the declared nodes are: remembered at every `up`, since a deleted line tells nothing any more. */
+import { ownLogInOf } from "../../change/log-ins.ts";
+import type { RememberedNode, RememberedNodes } from "../../change/nodes.ts";
+import type { Change, World } from "../../change/world.ts";
+import { groupBy, mapValues } from "../../collections.ts";
+import type { ClusterNode } from "../../openshift/cluster/facts.ts";
+import { canonicalAddress } from "../../openshift/host/addresses.ts";
+import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { isAddress } from "../../settings.ts";
+
+/** The cluster's Nodes by their own names, and by every name and address that they have. */
+export interface NodeIndex {
+  readonly byName: ReadonlyMap<string, ClusterNode>;
+  readonly at: (address: string) => readonly ClusterNode[];
+}
+
+export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
+
+const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
+  [...new Set([address, ...addresses])].filter((word) => word !== "");
+
+/** Undefined where the cluster could not be asked. */
+export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
+  if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
+  const words = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));
+  const byAddress = groupBy(words, ({ word }) => canonicalAddress(word));
+  return {
+    byName: new Map(cluster.nodes.map((node) => [ownNodeName(node), node])),
+    at: (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
+  };
+}
+
+/** What a state keeps of a Node. */
+export const nodeIdentity = (
+  node: ClusterNode,
+  index: NodeIndex,
+): Pick<RememberedNode, "node" | "created" | "others"> => ({
+  node: ownNodeName(node),
+  created: node.created ?? 0,
+  others: addressesOfNode(node).filter((word) => isAddress(word) && index.at(word).length === 1),
+});
+
+/** What could not be asked this time stays as it was known. */
+export function declaredNodesNow(world: World, { settings, stays }: Change, before: RememberedNodes): RememberedNodes {
+  const index = nodeIndexOf(world);
+  return mapValues(settings.nodes, ({ address }, name): RememberedNode => {
+    const earlier = before[name]?.address === address ? before[name] : undefined;
+    const { hostname = "", machineId = "" } = ifReachable(world.nodes[name])?.identity ?? {};
+    const machine = /^[0-9a-f]{1,64}$/.test(machineId) ? machineId : earlier?.machine;
+    const logIn = ownLogInOf(settings, name);
+    const host = { address, ...(machine !== undefined && { machine }), ...(logIn && { logIn }) };
+    if (index === undefined) return { ...earlier, ...host };
+    const named = [name.split(".")[0] ?? "", hostname.toLowerCase()].flatMap((word) => index.byName.get(word) ?? []);
+    const fitting = [...new Set([...named, ...index.at(address)])].filter((node) => !Object.hasOwn(stays, node.name));
+    const node = index.byName.get(name) ?? (fitting.length === 1 ? fitting[0] : undefined);
+    return { ...host, ...(node && nodeIdentity(node, index)) };
+  });
+}

@@ -1,0 +1,58 @@
+/** Is there room for the pods that move? Told for masters and nodes; only the last router or registry is refused. */
+import type { PreflightCheck } from "../change/judgement.ts";
+import { leavingNodeNames } from "../change/nodes.ts";
+import { groupBy, sumOf } from "../collections.ts";
+import { namespacedName } from "../node-drain/drain-rehearsal.ts";
+import type { Amounts } from "../node-drain/room/facts.ts";
+import { cpuInWords, memoryInWords, type UnplacedPod } from "../node-drain/room/placement.ts";
+import { rehearseRoom, type RoomRehearsal, workloadKey } from "../node-drain/room/rehearsal.ts";
+import { countedNoun } from "../pages/layout.ts";
+import { escapeControls, firstOfList } from "../text/quote.ts";
+import { Refusal } from "../text/refusal.ts";
+
+export const checkRoom: PreflightCheck = ({ room: facts }, change) => {
+  if (facts === undefined) return {};
+  if ("unknown" in facts) {
+    const text = `whether there is room for the pods that move could not be asked (${facts.unknown})`;
+    if (leavingNodeNames(change).length === 0) return { notes: [text] };
+    return { passing: [new Refusal("room-unanswered", `${text}; make \`oc get pods --all-namespaces\` work first`)] };
+  }
+  const room = rehearseRoom(facts, change);
+  if (room.moving.length === 0) return {};
+  const refusals = room.scalings.flatMap(({ workload, to, why }) => {
+    const risk = `no-host-left:${workload.name}`;
+    if (to > 0 || change.settings.acknowledge.includes(risk)) return [];
+    const text = `no pod of ${namespacedName(workload)} would run any more: ${escapeControls(why)}. Give it a host that stays, or acknowledge \`${risk}\``;
+    return new Refusal("no-host-left", text, { about: workloadKey(workload), risks: [risk] });
+  });
+  const each = room.pending.map(({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`);
+  return { refusals, room: [roomInWords(room), ...pendingInWords(room.pending)], notes: each, routine: each };
+};
+
+function roomInWords({ moving, free, memoryShare, pending }: RoomRehearsal): string {
+  const amounts = ({ cpu, memory }: Amounts): string => `${cpuInWords(cpu)}, ${memoryInWords(memory)}`;
+  const sum = (what: keyof Amounts): number => sumOf(moving, ({ asks }) => asks[what]);
+  const asked = `${countedNoun(moving.length, "pod asks", "pods ask")} for ${amounts({ cpu: sum("cpu"), memory: sum("memory") })}`;
+  if (free.hosts === 0) return `${asked}; no host that stays takes ${moving.length === 1 ? "it" : "them"}`;
+  const [now, afterwards] = memoryShare.map((share) => `${Math.round(100 * share)} %`);
+  const hosts = `${countedNoun(free.hosts, "host has", "hosts have")} ${amounts(free)} free`;
+  return `${asked}; ${hosts}; memory asked for: ${now ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
+}
+
+/** So many reasons stand on the page; `--diff` has every pod. */
+const mostPendingReasons = 2;
+
+function pendingInWords(pending: readonly UnplacedPod[]): string[] {
+  const groups = [...groupBy(pending, ({ why }) => why)];
+  const more = sumOf(groups.slice(mostPendingReasons), ([, some]) => some.length);
+  return [
+    ...groups.slice(0, mostPendingReasons).map(([why, some]) => {
+      const names = firstOfList(
+        some.map(({ pod }) => namespacedName(pod)),
+        2,
+      );
+      return `would stay Pending: ${names}, since ${escapeControls(why)}`;
+    }),
+    ...(more === 0 ? [] : [`and ${countedNoun(more, "pod")} for other reasons: --diff`]),
+  ];
+}

@@ -17,7 +17,6 @@ export interface NodeSimulator {
 /** The label whose value, `real` or `simulated`, tells a worker node's kind of kubelet. */
 export const kubeletLabel = "lab.example.com/kubelet";
 
-const heartbeatSeconds = 10;
 const watchSeconds = 15;
 const resources = { cpu: "4", memory: "16Gi", pods: "250" };
 const now = (): string => new Date().toISOString().replace(/\.\d+/, "");
@@ -83,15 +82,21 @@ async function watchPods(nodes: readonly string[], stopped: AbortSignal): Promis
   }
 }
 
-/** Simulates the kubelets of those of these Nodes that exist; it outlasts an API that is away, and creates nothing. */
-export function simulateKubelets(nodes: readonly string[]): NodeSimulator {
+/**
+ * Simulates the kubelets of those of these Nodes that exist; it outlasts an API that is away, and creates nothing.
+ * @param heartbeatSeconds the time between two heartbeats of a Node, which must be less than the controllers' 40 s
+ */
+export function simulateKubelets(nodes: readonly string[], heartbeatSeconds = 10): NodeSimulator {
   const stopping = new AbortController();
   const { signal } = stopping;
   const pause = (milliseconds: number): Promise<void> =>
     sleep(milliseconds, undefined, { signal }).catch(() => undefined);
   const beat = async (): Promise<void> => {
-    while (!signal.aborted)
-      await Promise.all([pause(heartbeatSeconds * 1000), Promise.allSettled(nodes.map(sendHeartbeat))]);
+    // heartbeats are spread over the time, so that they share a connection
+    for (let turn = 0; !signal.aborted; turn += 1) {
+      void sendHeartbeat(nodes[turn % nodes.length] ?? "").catch(() => undefined);
+      await pause((heartbeatSeconds * 1000) / nodes.length);
+    }
   };
   const tend = async (): Promise<void> => {
     while (!signal.aborted)

@@ -1,0 +1,165 @@
+/**
+ * `npm run bench:nodes [-- [<case>…] [--nodes 200] [--runs 3]]`, as root on a machine that has started the lab before:
+ * the seconds that declared nodes add to `pulumi preview` on a new lab of three masters. The cases are `unchanged`,
+ * `master` (a master's line is deleted) and `node` (a node's line is deleted; against a stack that has only that node).
+ * The nodes are played hosts, whose sshd shares the processors with pulumi; their Nodes are in the cluster and their
+ * lines in the inventory only while they are declared. Wanted: at most 10 s in each case.
+ */
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { askLabApi } from "../lab/cluster-api.ts";
+import { runInHost } from "../lab/hosts.ts";
+import { removeLab, resetLab } from "../lab/lab.ts";
+import { type NodeSimulator, registerSimulatedNode, simulateKubelets } from "../lab/simulated-nodes.ts";
+import { editLabFile, stackFiles, withLineInGroup } from "../lab/stack.ts";
+import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
+import { Failed } from "../tools/needs.ts";
+import { main, showProgress } from "../tools/say.ts";
+import { type PlayedHosts, playedMachineId, playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
+
+const wantedSeconds = 10;
+/** Heartbeats are rare, since the lab's API takes its processor time from pulumi. */
+const heartbeatSeconds = 25;
+/** The played nodes are numbered from here, apart from the lab's own. */
+const firstNode = 100;
+
+const previewCases = {
+  unchanged: (stack: TestStack): TestStack => stack,
+  master: (stack: TestStack): TestStack => stack.drop("master-2").acknowledge("even-members", "below-three-masters"),
+  node: (stack: TestStack): TestStack =>
+    stack.drop(`node-${firstNode}`).edit((text) => `${text}  openshift-masters:retireNodes: true\n`),
+} as const;
+type PreviewCase = keyof typeof previewCases;
+
+interface PreviewCost {
+  readonly seconds: number;
+  /** Processor seconds of pulumi and all that it started. */
+  readonly processor: number;
+  /** SSH connections to the nodes that ran a command. */
+  readonly connections: number;
+  readonly commands: number;
+}
+
+function previewCaseOf(word: string): PreviewCase {
+  if (word in previewCases) return word as PreviewCase;
+  throw new Failed(`The cases are ${Object.keys(previewCases).join(", ")}, not ${word}.`);
+}
+
+/** The processor seconds of this process's children that have ended. */
+function secondsOfChildren(): number {
+  const [user = 0, system = 0] = readFileSync("/proc/self/stat", "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ")
+    .slice(13, 15)
+    .map(Number);
+  return (user + system) / 100;
+}
+
+/** The median of some previews of a case; the stack's configuration is as before afterwards. */
+async function measurePreview(
+  stack: TestStack,
+  played: PlayedHosts,
+  name: PreviewCase,
+  runs: number,
+): Promise<PreviewCost> {
+  const config = readFileSync(stack.config, "utf8");
+  previewCases[name](stack);
+  const costs: PreviewCost[] = [];
+  for (let run = 0; run < runs; run += 1) {
+    const [processorBefore, commandsBefore] = [secondsOfChildren(), played.commands().length];
+    const ran = await stack.previewInBrief();
+    assertSucceeded(ran);
+    const commands = played.commands().slice(commandsBefore);
+    const processor = secondsOfChildren() - processorBefore;
+    costs.push({ seconds: ran.took, processor, connections: new Set(commands).size, commands: commands.length });
+  }
+  writeFileSync(stack.config, config);
+  showProgress(`${name}: ${costs.map(({ seconds }) => seconds.toFixed(1)).join(", ")} s`);
+  const median = costs.toSorted((left, right) => left.seconds - right.seconds)[runs >> 1];
+  if (median === undefined) throw new Failed(`--runs takes 1 or more, not ${runs}.`);
+  return median;
+}
+
+/** Gives these nodes a Node, a line in the inventory and one in the stack; the returned simulator keeps them Ready. */
+async function declareNodes(
+  stack: TestStack,
+  { sshd }: PlayedHosts,
+  nodes: readonly [string, string][],
+): Promise<NodeSimulator> {
+  await Promise.all(
+    nodes.map(([name, address]) => registerSimulatedNode({ name, address, machineId: playedMachineId(address) })),
+  );
+  for (const [name, address] of nodes) {
+    editLabFile(stackFiles.inventory, (text) => withLineInGroup(text, "nodes", name));
+    const line = `    ${name}: { address: ${address}, port: ${sshd.port}, privateKeyPath: ${sshd.clientKey} }\n`;
+    stack.edit((text) => text.replace(/^( {2}openshift-masters:nodes:).*\n/m, `$1\n${line}`));
+  }
+  return simulateKubelets(
+    nodes.map(([name]) => name),
+    heartbeatSeconds,
+  );
+}
+
+function costInWords(name: PreviewCase, count: number, without: PreviewCost, cost: PreviewCost): string {
+  const change = (from: number, to: number): string => `${from.toFixed(1)} s → ${to.toFixed(1)} s`;
+  return (
+    `${name}: ${count} nodes add ${(cost.seconds - without.seconds).toFixed(1)} s (at most ${wantedSeconds}): ` +
+    `${change(without.seconds, cost.seconds)}; pulumi's processor time ${change(without.processor, cost.processor)}; ` +
+    `${cost.connections} connections to nodes, ${cost.commands} commands`
+  );
+}
+
+await main(async () => {
+  const { values, positionals } = parseArgs({
+    options: { nodes: { type: "string", default: "200" }, runs: { type: "string", default: "3" } },
+    allowPositionals: true,
+  });
+  const cases = (positionals.length > 0 ? positionals : Object.keys(previewCases)).map(previewCaseOf);
+  const nodes = Object.entries(playedNodeAddresses(Number(values.nodes), firstNode));
+  await resetLab({ masters: 3 });
+  // a pod of the DaemonSet on every node would keep the lab's controllers busy
+  await askLabApi("DELETE", "/apis/apps/v1/namespaces/demo/daemonsets/agent");
+  const played = await startPlayedHosts(
+    Object.fromEntries(nodes),
+    await runInHost("node-0", "cat /etc/sysconfig/flanneld"),
+  );
+  const simulators: NodeSimulator[] = [];
+  try {
+    appendFileSync(stackFiles.knownHosts, `${played.knownHosts.join("\n")}\n`);
+    editLabFile(stackFiles.inventory, (text) => text.replace(/^node-0\..*\n/m, ""));
+    const stack = await TestStack.create("bench", 3);
+    stack.drop("node-0").edit((text) => text.replace("openshift-masters:nodes:", "$& {}"));
+    const measure = async (
+      added: readonly [string, string][],
+      some: readonly PreviewCase[],
+    ): Promise<[PreviewCase, PreviewCost][]> => {
+      if (added.length > 0) simulators.push(await declareNodes(stack, played, added));
+      if (some.length === 0) return [];
+      assertSucceeded(await stack.up());
+      const costs: [PreviewCase, PreviewCost][] = [];
+      for (const name of some) costs.push([name, await measurePreview(stack, played, name, Number(values.runs))]);
+      return costs;
+    };
+    const without = new Map([
+      ...(await measure(
+        [],
+        cases.filter((name) => name !== "node"),
+      )),
+      ...(await measure(
+        nodes.slice(0, 1),
+        cases.filter((name) => name === "node"),
+      )),
+    ]);
+    let isMet = true;
+    for (const [name, cost] of await measure(nodes.slice(1), cases)) {
+      const base = without.get(name) ?? cost;
+      console.log(costInWords(name, nodes.length, base, cost));
+      isMet &&= cost.seconds - base.seconds <= wantedSeconds;
+    }
+    return isMet ? 0 : 1;
+  } finally {
+    await Promise.all(simulators.map((simulator) => simulator.stop()));
+    await played.stop();
+    await removeLab();
+  }
+});

@@ -27,7 +27,9 @@ const previewCases = {
   unchanged: (stack: TestStack): TestStack => stack,
   master: (stack: TestStack): TestStack => stack.drop("master-2").acknowledge("even-members", "below-three-masters"),
   node: (stack: TestStack): TestStack =>
-    stack.drop(`node-${firstNode}`).edit((text) => `${text}  openshift-masters:retireNodes: true\n`),
+    stack
+      .drop(`node-${firstNode}`)
+      .edit((text) => text.replace("config:\n", "$&  openshift-masters:retireNodes: true\n")),
 } as const;
 type PreviewCase = keyof typeof previewCases;
 

@@ -110,11 +110,13 @@ export class CachedLooks {
    * Looks at every host of the change. Never throws for a host: one that cannot be asked is `unreachable`.
    * @param begun hosts whose retirement began earlier. They are visited only while the cluster names them, so that a
    * machine which is off costs no time-out; otherwise they are taken out of the change
+   * @param visitsNodes false: `world.nodes` is empty, which spares a connection to each of hundreds
    */
   async at(
     change: Change,
     begun: ReadonlySet<string> = new Set(),
     asks: readonly ExtraFacts[] = [],
+    visitsNodes = true,
   ): Promise<{ world: World; change: Change }> {
     const key = JSON.stringify([
       change.stays,
@@ -126,7 +128,7 @@ export class CachedLooks {
     ]);
     const [seenBefore, nodes] = await Promise.all([
       this.#fresh(key, () => this.#observe(change, begun)),
-      this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness),
+      visitsNodes ? this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness) : {},
     ]);
     const first = { ...seenBefore, nodes };
     const named = withSeenNames(first, change);

@@ -86,9 +86,10 @@ export class Session {
     change: Change,
     begun?: ReadonlySet<string>,
     asks?: readonly ExtraFacts[],
+    visitsNodes?: boolean,
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, change.logIns);
-    const result = await this.#looks.at(change, begun, asks);
+    const result = await this.#looks.at(change, begun, asks, visitsNodes);
     this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
     return result;
   }

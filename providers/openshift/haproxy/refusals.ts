@@ -38,7 +38,7 @@ export function refuseEmptied(
     throw new Refusal(
       "pool-emptied",
       `${lineLocation(line)} is ${host.name}, and without it ${section.title} would have no server that takes traffic` +
-        `${rest.length > 0 ? `, only ${rest.join(", ")}` : ""}; add or enable another master there first` +
+        `${rest.length > 0 ? `, only ${rest.join(", ")}` : ""}; add or enable another server there first` +
         risks.map((risk) => `, or acknowledge \`${risk}\` if nobody needs it any more`).join(""),
       { about: lineLocation(line), risks },
     );

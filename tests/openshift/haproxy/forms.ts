@@ -119,7 +119,7 @@ export const forms: readonly Form[] = [
   {
     file: "refused-own-pool.cfg",
     who: three,
-    drop: { line: 14, words: /add or enable another master there first, or acknowledge `lone-server:master-3-alone`/ },
+    drop: { line: 14, words: /add or enable another server there first, or acknowledge `lone-server:master-3-alone`/ },
     disabling: { line: 14, words: /the last enabled server of listen master-3-alone/ },
   },
   { file: "environment-elsewhere.cfg", who: three, drop: [15] },

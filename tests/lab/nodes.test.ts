@@ -1,0 +1,117 @@
+/** Of a dozen nodes three leave in one change, beside clients of an application: one has a router, one is blocked. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, test } from "node:test";
+import { qualifiedName } from "../../lab/cluster.ts";
+import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
+import { stackFiles } from "../../lab/stack.ts";
+import { allowNoDisruption, allowOneDisruption } from "../../lab/workloads.ts";
+import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
+import { assertNothingToDo, upAsPlanned } from "./members.ts";
+import {
+  besideRouteClients,
+  labNodeNames,
+  nodeServiceStateOn,
+  resetLabWithNodes,
+  routerServersOn,
+  wantedRouterReplicas,
+} from "./nodes.ts";
+import { apiProcessesOn } from "./returns.ts";
+import { assertSucceeded, onlyWithAll, type PulumiRun, runScriptOn, TestStack } from "./stack.ts";
+
+const leaving = ["infra-1", "node-0", "node-1"];
+const masters = ["master-0", "master-1", "master-2"];
+let stack: TestStack;
+let simulator: NodeSimulator | undefined;
+
+after(() => simulator?.stop());
+
+const onOneLine = ({ output }: PulumiRun): string => output.replace(/\s+/g, " ");
+
+async function assertRetired(names: readonly string[], staying: number): Promise<void> {
+  const lists = [(await labNodeNames()).join(), readFileSync(stackFiles.inventory, "utf8")];
+  for (const name of names) assert.ok(!lists.some((list) => list.includes(qualifiedName(name))), name);
+  assert.equal((await labNodeNames()).length, masters.length + staying);
+}
+
+test("the preview says what moves, that there is room, and what is blocked", async () => {
+  ({ stack, simulator } = await resetLabWithNodes("nodes"));
+  assertSucceeded(await stack.up());
+  await allowNoDisruption();
+  stack.edit((text) =>
+    text.replace(
+      "config:\n",
+      "$&  openshift-masters:retireNodes: true\n  openshift-masters:drain: { timeout: 30, atOnce: 3 }\n",
+    ),
+  );
+  for (const name of leaving) stack.drop(name);
+  const ran = await stack.previewInBrief();
+  assertSucceeded(ran);
+  const page = onOneLine(ran);
+  assert.match(page, /Retire 3 nodes: infra-1, node-0, node-1 nodes 12 → 9 · masters and etcd as before/);
+  assert.match(
+    page,
+    /1 balancers lb-0, lb-1: infra-1 out of router-http,.* 2 drain 3 pods move: infra-1, node-0, then.* 3 scale default\/router 2 → 1/,
+  );
+  assert.match(page, /room 3 pods ask for 0\.\d+ CPU, \d+ MiB; .* none stays Pending/);
+  assert.match(page, /the drain of node-1\.example\.com would be blocked: the budget shop\/shop/);
+});
+
+test("two are drained while the third is blocked; later runs finish all three, and no request fails", async () => {
+  const apis = await apiProcessesOn(masters);
+  const started = Date.now();
+  const { requests } = await besideRouteClients(async () => {
+    const blocked = await stack.upInBrief();
+    assert.notEqual(blocked.code, 0);
+    assert.match(
+      onOneLine(blocked),
+      /2 of 3 nodes drained: .*; not drained: node-1\.example\.com\..*the budget shop\/shop/,
+    );
+    assert.equal(await nodeServiceStateOn("infra-1"), "active enabled");
+    for (const balancer of ["lb-0", "lb-1"])
+      assert.deepEqual(await routerServersOn(balancer), ["router-http,infra-0,UP", "router-https,infra-0,UP"]);
+
+    await allowOneDisruption();
+    // what is left once the Nodes are gone is known from the state alone
+    await stack.meeting(["AnsibleInventory:1:before:fail"], () => stack.upInBrief());
+    assert.equal((await labNodeNames()).length, masters.length + 9);
+    const { plan, ran } = await upAsPlanned(stack, ["lb-0", "infra-1"]);
+    assert.deepEqual(
+      plan.parts.map(({ what }) => what),
+      ["inventory", "report"],
+    );
+    assert.match(ran.output, /3 nodes are retired: /);
+    assert.doesNotMatch(ran.output, /not well/);
+  });
+  console.log(
+    `three nodes leave: ${((Date.now() - started) / 1000).toFixed(0)} s; none of ${requests} requests failed`,
+  );
+  await assertRetired(leaving, 9);
+  assert.equal(await wantedRouterReplicas(), 1);
+  for (const name of ["infra-1", "node-1"]) assert.equal(await nodeServiceStateOn(name), "inactive disabled");
+  assert.equal((await runScriptOn("node-0", "systemctl is-active flanneld")).output, "inactive\n");
+  assert.deepEqual(await apiProcessesOn(masters), apis);
+  const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
+  const found = report["node-1.example.com"]?.credentials.map(({ path }) => path);
+  assert.ok(found?.includes("/etc/origin/node/node.kubeconfig"), String(found));
+  await assertNothingToDo(stack);
+});
+
+test("a pod without a host is told; then five nodes leave at once, through kills", onlyWithAll, async () => {
+  const many = [3, 4, 5, 6, 7].map((n) => `node-${n}`);
+  for (const name of many) stack.drop(name);
+  const five = readFileSync(stack.config, "utf8");
+  const all = await stack.drop("node-8").drop("node-9").previewInBrief();
+  assert.match(
+    onOneLine(all),
+    /would stay Pending: shop\/filler-\S+, .* since no host that stays has lab\.example\.com\/kubelet=simulated/,
+  );
+  stack.edit(() => five);
+  await besideRouteClients(async () => {
+    await stack.killedBy("NodeDrain:drain-node:in:kill-engine");
+    await stack.killedBy("NodeRemoval:delete-node:after:kill-engine");
+    await upAsPlanned(stack, [...masters, ...many]);
+  });
+  await assertRetired(many, 4);
+  await assertNothingToDo(stack);
+});

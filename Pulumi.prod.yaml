@@ -30,6 +30,9 @@ config:
   openshift-masters:nodes:
     node-0.example.com: { address: 192.168.55.31 }
 
+  # With this, a line fewer above drains and retires that node (docs/nodes.md):
+  # openshift-masters:retireNodes: true
+
   # A file or folder on this machine, or { host: admin.example.com, address: 192.168.55.2, path: /etc/ansible/hosts }; {}: the one
   # that Ansible takes on this machine. `commit: true` commits the edit where it is in git; `moveHostVars: true` moves
   # host_vars of a retired host aside.

@@ -15,7 +15,7 @@ const nodeSchema = z.object({
   created: z.number().optional(),
   /** The names and addresses of that Node which no other Node has. */
   others: z.array(z.string()).optional(),
-  /** Of the machine that answered at its address; absent if none ever did. */
+  /** The machine id that its kubelet told. */
   machine: z.string().optional(),
   logIn: z.object(logInFields).optional(),
 });

@@ -114,6 +114,9 @@ export function answeredBalancer(world: World, change: Change, balancer: string)
   return facts;
 }
 
+export const usesFlannel = ({ hosts }: Pick<World, "hosts">): boolean =>
+  Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
+
 export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leaves).length === 0;
 
 /** No host leaves, comes back or is completed after its scale-up, and no member joins. */

@@ -33,6 +33,7 @@ export interface World {
   /** Masters, hosts of etcd, and the nodes that leave. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
   readonly balancers: Readonly<Record<string, BalancerFacts | Unreachable>>;
+  /** The declared nodes; empty where they do not matter to the change. */
   readonly nodes: Readonly<Record<string, NodeFacts | Unreachable>>;
   readonly inventory: InventoryFacts | Unreachable;
   readonly cluster: ClusterFacts | Unreachable;
@@ -67,7 +68,7 @@ export interface LocalFacts {
   readonly keyFlaw: string | undefined;
 }
 
-/** Facts that are only read for resources that ask for them. `nodes` are always there; asking renews them. */
+/** Facts that are only read for resources that ask for them. Asking for `nodes` only renews them. */
 export type ExtraFacts =
   "leftovers" | "budgets" | "volumes" | "room" | "survey" | "nodes" | "ansible" | "git" | "undeclared" | "forReturn";
 

@@ -10,7 +10,7 @@ import { freeBytesFor } from "../archive/remote/local-archive.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
-import { isLeftInCluster } from "../change/planner.ts";
+import { isAtRest, isLeftInCluster, nobodyEverLeft, usesFlannel } from "../change/planner.ts";
 import { type Change, type ExtraFacts, type LocalFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
@@ -53,7 +53,7 @@ const extras: Readonly<
   git: (_session, world, change) => askWorkTree(world, change),
   undeclared: lookAtUndeclared,
   forReturn: lookForReturn,
-  // they are part of every look; whoever asks for them wants to know how they are now
+  // they are part of every look in which they matter; whoever asks for them wants to know how they are now
   nodes: () => Promise.resolve({}),
 };
 
@@ -110,13 +110,11 @@ export class CachedLooks {
    * Looks at every host of the change. Never throws for a host: one that cannot be asked is `unreachable`.
    * @param begun hosts whose retirement began earlier. They are visited only while the cluster names them, so that a
    * machine which is off costs no time-out; otherwise they are taken out of the change
-   * @param visitsNodes false: `world.nodes` is empty, which spares a connection to each of hundreds
    */
   async at(
     change: Change,
     begun: ReadonlySet<string> = new Set(),
     asks: readonly ExtraFacts[] = [],
-    visitsNodes = true,
   ): Promise<{ world: World; change: Change }> {
     const key = JSON.stringify([
       change.stays,
@@ -126,10 +124,8 @@ export class CachedLooks {
       change.leavingNodes,
       [...begun],
     ]);
-    const [seenBefore, nodes] = await Promise.all([
-      this.#fresh(key, () => this.#observe(change, begun)),
-      visitsNodes ? this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness) : {},
-    ]);
+    const observed = this.#fresh(key, () => this.#observe(change, begun));
+    const [seenBefore, nodes] = await Promise.all([observed, this.#nodesFor(change, asks, observed)]);
     const first = { ...seenBefore, nodes };
     const named = withSeenNames(first, change);
     const left = filterKeys(
@@ -230,6 +226,20 @@ export class CachedLooks {
         return this.#fresh(`${name} ${script}`, ask, hostFreshness, name);
       }),
     );
+  }
+
+  /**
+   * There may be hundreds, so they are visited only when the cluster is adopted, when the control plane changes, and
+   * when a flanneld may still have to read what an earlier change wrote.
+   */
+  async #nodesFor(
+    change: Change,
+    asks: readonly ExtraFacts[],
+    observed: Promise<Pick<World, "hosts">>,
+  ): Promise<World["nodes"]> {
+    const matter =
+      asks.includes("undeclared") || !isAtRest(change) || (!nobodyEverLeft(change) && usesFlannel(await observed));
+    return matter ? this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness) : {};
   }
 
   /** Looks at nodes are queued, so that each reuses the facts of the one before. */

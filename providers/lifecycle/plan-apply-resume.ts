@@ -9,7 +9,7 @@ import { changeToPlan } from "../change/declared-hosts.ts";
 import { joinJudgements, type Judgement } from "../change/judgement.ts";
 import { membersInInputs, withMembers } from "../change/member-inputs.ts";
 import { withNodes } from "../change/nodes.ts";
-import { isAtRest, nobodyEverLeft } from "../change/planner.ts";
+import { isAtRest } from "../change/planner.ts";
 import { returnsInInputs, withReturns } from "../change/returns.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
@@ -347,9 +347,7 @@ export class Lifecycle {
         {},
       );
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
-      // on nodes only flannel can drift, and only once a member of etcd has left
-      const visitsNodes = asks.includes("nodes") && !nobodyEverLeft(wanted);
-      const { world, change } = await session.look(wanted, undefined, asks, visitsNodes);
+      const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const lost = kind.always === true ? ((await kind.lost?.(props)) ?? []) : [];
       const undone = [...lost, ...steps.map(stepLabel)];

@@ -86,10 +86,9 @@ export class Session {
     change: Change,
     begun?: ReadonlySet<string>,
     asks?: readonly ExtraFacts[],
-    visitsNodes?: boolean,
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, change.logIns);
-    const result = await this.#looks.at(change, begun, asks, visitsNodes);
+    const result = await this.#looks.at(change, begun, asks);
     this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
     return result;
   }

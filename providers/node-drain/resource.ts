@@ -36,6 +36,8 @@ export const nodeDrain = {
   },
 } satisfies ResourceKind;
 
+const mostTurnsNamed = 4;
+
 function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change): PartBrief {
   const scalings = steps.flatMap((step) =>
     step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
@@ -58,5 +60,7 @@ function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change
     nodes.filter((node) => !isLeavingNode(node, change)),
     ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
   ].filter((turn) => turn.length > 0);
+  if (turns.length > mostTurnsNamed)
+    return { what: "drain", on: `${count}: ${nodes.length} hosts in ${turns.length} turns` };
   return { what: "drain", on: `${count}: ${turns.map((turn) => hostsInBrief(turn, change)).join(", then ")}` };
 }

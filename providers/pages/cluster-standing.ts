@@ -16,7 +16,7 @@ export function standingAfter(world: World, change: Change, leaving: readonly st
   );
   const staying = nodes.filter(({ name }) => !isLeavingNode(name, change));
   const masters = leaving.length === 0 ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
-  return `nodes ${nodes.length} → ${staying.length} · ${masters}`;
+  return `nodes ${staying.length < nodes.length ? `${nodes.length} → ` : ""}${staying.length} · ${masters}`;
 }
 
 function controlPlaneAfter(world: World, change: Change, leaving: readonly string[]): string {

@@ -30,7 +30,7 @@ export function planPage(plan: Plan, footer?: string): string {
     ...labelledItems("left to you", left, most),
     ...labelledItems("to know", notes, most),
   ];
-  const vital = [...labelledItems("never", neverAgain(plan)), ...labelledItems("room", plan.room ?? [], 3)];
+  const vital = [...labelledItems("never", neverAgain(plan)), ...labelledItems("room", plan.room ?? [], 4)];
   const head = [
     ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
     "",

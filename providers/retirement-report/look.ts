@@ -1,5 +1,6 @@
 /** Asks every host that can be reached, and the cluster, who still names the hosts that leave. Reads only. */
 import type { LookAccess } from "../change/look-access.ts";
+import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
@@ -26,7 +27,10 @@ export async function lookForLeftovers(session: LookAccess, world: World, change
     ...world.hosts,
   };
   const script = hostLeftoversScript(words);
-  const answers = runConcurrently(Object.entries(addressesOf(change.stays)), atOnce, async ([name, address]) => {
+  // a node asks the control plane, and nothing of another node
+  const isForNodes = names.every((name) => isLeavingNode(name, change));
+  const searched = isForNodes ? withRole(change.stays, "master", "etcd", "balancer") : addressesOf(change.stays);
+  const answers = runConcurrently(Object.entries(searched), atOnce, async ([name, address]) => {
     const facts = hostFacts[name];
     // it has just been tried: another time-out would tell nothing new
     const answer = isReachable(facts)

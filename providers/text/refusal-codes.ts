@@ -156,6 +156,7 @@ type LeavingNodeCode =
   | "node-unlearnt"
   | "node-replaced"
   | "node-not-alone"
+  | "nodes-too-many"
   | "node-runs-etcd"
   | "pool-unserved"
   | "room-unanswered"

@@ -14,8 +14,9 @@ import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
 import type { ClusterNode } from "../../providers/openshift/cluster/facts.ts";
 import { ifReachable } from "../../providers/openshift/host/facts.ts";
 import { nodeNameOf } from "../../providers/openshift/host/identity.ts";
+import { planPage } from "../../providers/pages/plan-page.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
-import { judgeNodeDepartures } from "../../providers/preflight/nodes/departures.ts";
+import { judgeNodeDepartures, refuseNodesInCompany } from "../../providers/preflight/nodes/departures.ts";
 import { checkSettings, declaredHosts } from "../../providers/settings.ts";
 import { refusalTexts } from "../../providers/text/refusal.ts";
 import { etcdAddress, etcdHost, etcdHostLines, worldWithEtcdOn } from "../change/apart-world.ts";
@@ -288,6 +289,21 @@ describe("a node that may not leave", () => {
       assert.match(await refusedWith(stack, without(...leaves)), says);
     });
 
+  it("has a Node by neither the name nor the address of its line", async () => {
+    const seen = worldWithWorkers();
+    const world = { ...seen, hosts: { ...seen.hosts, mail: seen.hosts["node-3"] ?? assert.fail() } };
+    const stack = await adoptedWithWorkers({ nodes: { mail: { address: "10.0.0.1" } } }, world);
+    assert.match(await refusedWith(stack, { nodes: {} }), /the host there is the Node node-3, by what it calls itself/);
+  });
+
+  it("is one of more than a hundred", () => {
+    const refused = (count: number): string[] => {
+      const present = Array.from({ length: count }, (_, n) => `node-${n}`);
+      return refuseNodesInCompany({ present }, { coming: [], members: [] }).map(({ code }) => code);
+    };
+    assert.deepEqual([refused(100), refused(101)], [[], ["nodes-too-many"]]);
+  });
+
   /** What Preflight would wait for, before it refuses. */
   async function awaited(changed: (world: World) => World, ...leaves: string[]): Promise<string> {
     const stack = await adoptedWithWorkers();
@@ -418,6 +434,22 @@ describe("the drains of several nodes", () => {
         [2, 1],
       );
     }
+  });
+
+  it("are one line of the plan's page, and the routers another", async () => {
+    const pageOf = async (...names: string[]): Promise<string> => {
+      const stack = await adoptedWithWorkers();
+      const { world } = stack;
+      const { steps, change = assert.fail() } = await upWith(stack, without(...names));
+      const drains = steps.filter((step) => ["cordon", "drain-node", "scale"].includes(step.do));
+      const parts = [{ ...nodeDrain, steps: drains }];
+      return planPage({ world, change, before: mastersOf(4), parts, notes: [], left: [], secondsOf: () => 1 });
+    };
+    assert.match(
+      await pageOf("infra-1", "node-1"),
+      /^Retire 2 nodes: infra-1, node-1\s+nodes 6 → 4 · [^]*1 drain +2 pods move: infra-1, then node-1 .*\s+2 scale +default\/router 2 → 1/,
+    );
+    assert.match(await pageOf("infra-1", "node-1", "node-2", "node-3", "node-4"), /4 pods move: 5 hosts in 5 turns/);
   });
 
   it("end with the one that a budget blocks now, which is told", async () => {

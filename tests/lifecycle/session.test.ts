@@ -9,7 +9,7 @@ import type { ChangedFacts } from "../../providers/lifecycle/look.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
 import type { Change, ExtraFacts } from "../../providers/change/world.ts";
 import { planFlannel } from "../../providers/flannel-network/plan.ts";
-import { withRole, asMasters } from "../../providers/openshift/host/roles.ts";
+import { asMasters, asNodes, withRole } from "../../providers/openshift/host/roles.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { type RecordEntry } from "../../providers/remote/record/entries.ts";
 import { declaredHosts, checkSettings } from "../../providers/settings.ts";
@@ -110,11 +110,22 @@ describe("nodes", () => {
     const { world, nodes } = await seen.look();
     assert.deepEqual([Object.keys(world.nodes).length, nodes.length, seen.most], [45, 45, 20]);
   });
+  it("are not visited while the control plane is as it always was, but for one that leaves", async () => {
+    const seen = new PlayedSession(3);
+    const change = { ...seen.change, leaves: {}, leavingNodes: asNodes({ [node(7)]: "10.1.1.7" }) };
+    await seen.session.look(change, new Set(), ["nodes", "leftovers"]);
+    assert.deepEqual(
+      seen.asked.filter((name) => name.startsWith("node")),
+      [node(7)],
+    );
+    const { world } = await seen.session.look({ ...change, retired: { [m3]: "192.168.55.21" } });
+    assert.equal(Object.keys(world.nodes).length, 3);
+  });
   it("two looks at the same time ask each node once", async () => {
     const seen = new PlayedSession(30);
     await Promise.all([
       seen.session.look(seen.change),
-      seen.session.look({ ...seen.change, leaves: {} }, new Set(), ["nodes"]),
+      seen.session.look({ ...seen.change, leaves: {} }, new Set(), ["nodes", "undeclared"]),
     ]);
     assert.deepEqual([seen.asked.filter((name) => name.startsWith("node")).length, seen.most], [30, 20]);
   });

@@ -7,6 +7,7 @@
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
 import type { MemberChanges } from "../../change/member-inputs.ts";
+import { usesFlannel } from "../../change/planner.ts";
 import type { Returns } from "../../change/returns.ts";
 import type { Change, Foothold, RememberedHost, World } from "../../change/world.ts";
 import { filterKeys } from "../../collections.ts";
@@ -79,9 +80,8 @@ export function judgeDepartures(world: World, change: Change, memory: LastUp): D
 }
 
 /** Flannel's files on nodes are mended when these answer again. */
-const isFlannelUnfinished = ({ hosts, nodes }: World): boolean =>
-  Object.values(nodes).some((facts) => !isReachable(facts)) &&
-  Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
+const isFlannelUnfinished = (world: World): boolean =>
+  Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world);
 
 /**
  * If a master of the state has left without this state's doing, the state is outdated. Another missing line may then

@@ -13,6 +13,7 @@ import { type MasterFacts, runsEtcd } from "../../openshift/master/facts.ts";
 import { hostsInBrief } from "../../pages/outline.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
+import { nodesCalledLike, ownNodeName } from "./known-nodes.ts";
 
 /** Each must answer, and be able to end its pods; a member of etcd there is told. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
@@ -20,10 +21,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
   if (cluster === undefined || cluster.unknown.length > 0) return {};
   const judgements = leavingNodeNames(change).map((name): Partial<Judgement> => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
-    if (node === undefined)
-      return {
-        notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
-      };
+    if (node === undefined) return judgeWithoutNode(name, world);
     const facts = world.hosts[name];
     if (!isReachable(facts)) return judgeSilentNode(name, facts?.unreachable ?? "it was not looked at", world, change);
     const moves = (cluster.pods[name] ?? []).some(isEvictable);
@@ -36,6 +34,18 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
   const kept = "no credential is destroyed on a node, since no archive holds them: the report has the commands";
   return joinJudgements([...judgements, { notes: keeps ? [kept] : [] }]);
 };
+
+/** Its Node was deleted, or has neither the name nor the address of its line. */
+function judgeWithoutNode(name: string, world: World): Partial<Judgement> {
+  const identity = ifReachable(world.hosts[name])?.identity;
+  const [node] = identity ? nodesCalledLike(identity, world) : [];
+  if (node === undefined)
+    return {
+      notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
+    };
+  const text = `${name} leaves, and the host there is the Node ${escapeControls(ownNodeName(node))}, by what it calls itself: declare it by that name, run \`pulumi up\`, and delete that line then`;
+  return { refusals: [new Refusal("node-name-unlearnt", text, { about: name })] };
+}
 
 function judgeSilentNode(name: string, why: string, world: World, change: Change): Partial<Judgement> {
   const risk = `host-gone:${name}`;

@@ -131,9 +131,12 @@ function leftOfRetirement(name: string, was: RememberedNode, isDeclared: boolean
   return [`${name} stays, half retired: ${undo.join("; ")} (docs/nodes.md)`];
 }
 
+/** Some commands name them all, and a command line has 128 KiB. */
+const mostLeavingNodes = 100;
+
 /** What must be done in two changes. @param others the hosts that join etcd, come back, or leave etcd */
 export function refuseNodesInCompany(
-  { present }: NodeDepartures,
+  { present }: Pick<NodeDepartures, "present">,
   others: { readonly coming: readonly string[]; readonly members: readonly string[] },
 ): Refusal[] {
   const twice = others.members.filter((name) => present.includes(name));
@@ -143,7 +146,11 @@ export function refuseNodesInCompany(
       ? [`${others.coming.join(", ")} comes back or joins etcd, and ${firstOfList(present, 3)} leaves`]
       : []),
   ];
-  return texts.map(
-    (text) => new Refusal("node-not-alone", `${text} in one change: do one, \`pulumi up\`, then the other`),
-  );
+  const many = `${present.length} nodes would leave, and one change takes ${mostLeavingNodes} at most: put the lines of the others back for a later one`;
+  return [
+    ...texts.map(
+      (text) => new Refusal("node-not-alone", `${text} in one change: do one, \`pulumi up\`, then the other`),
+    ),
+    ...(present.length > mostLeavingNodes ? [new Refusal("nodes-too-many", many)] : []),
+  ];
 }

@@ -4,8 +4,8 @@ import type { RememberedNode, RememberedNodes } from "../../change/nodes.ts";
 import type { Change, World } from "../../change/world.ts";
 import { groupBy, mapValues } from "../../collections.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
-import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
+import { type IdentityFacts, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { isAddress } from "../../settings.ts";
 
 /** The cluster's Nodes by their own names, and by every name and address that they have. */
@@ -31,28 +31,31 @@ export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | un
 }
 
 /** What a state keeps of a Node. */
-export const nodeIdentity = (
-  node: ClusterNode,
-  index: NodeIndex,
-): Pick<RememberedNode, "node" | "created" | "others"> => ({
+export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<RememberedNode, "address" | "logIn"> => ({
   node: ownNodeName(node),
   created: node.created ?? 0,
   others: addressesOfNode(node).filter((word) => isAddress(word) && index.at(word).length === 1),
+  ...(/^[0-9a-f]{1,64}$/.test(node.machine ?? "") && { machine: node.machine }),
 });
 
-/** What could not be asked this time stays as it was known. */
+/** A line's Node has its name, or else its short name or its address. No node is visited for this. */
 export function declaredNodesNow(world: World, { settings, stays }: Change, before: RememberedNodes): RememberedNodes {
   const index = nodeIndexOf(world);
   return mapValues(settings.nodes, ({ address }, name): RememberedNode => {
-    const earlier = before[name]?.address === address ? before[name] : undefined;
-    const { hostname = "", machineId = "" } = ifReachable(world.nodes[name])?.identity ?? {};
-    const machine = /^[0-9a-f]{1,64}$/.test(machineId) ? machineId : earlier?.machine;
     const logIn = ownLogInOf(settings, name);
-    const host = { address, ...(machine !== undefined && { machine }), ...(logIn && { logIn }) };
-    if (index === undefined) return { ...earlier, ...host };
-    const named = [name.split(".")[0] ?? "", hostname.toLowerCase()].flatMap((word) => index.byName.get(word) ?? []);
-    const fitting = [...new Set([...named, ...index.at(address)])].filter((node) => !Object.hasOwn(stays, node.name));
-    const node = index.byName.get(name) ?? (fitting.length === 1 ? fitting[0] : undefined);
-    return { ...host, ...(node && nodeIdentity(node, index)) };
+    const line = { address, ...(logIn && { logIn }) };
+    if (index === undefined) return { ...before[name], ...line };
+    const fitting = new Set(
+      [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
+    );
+    const free = [...fitting].filter((node) => !Object.hasOwn(stays, node.name));
+    const node = index.byName.get(name) ?? (free.length === 1 ? free[0] : undefined);
+    return { ...line, ...(node && nodeIdentity(node, index)) };
   });
 }
+
+/** The Nodes that have a name by which this host calls itself. */
+export const nodesCalledLike = ({ hostname, fullName = "" }: IdentityFacts, { cluster }: World): ClusterNode[] =>
+  (ifReachable(cluster)?.nodes ?? []).filter((node) =>
+    [hostname, fullName].some((name) => mayBeSameHost(name, ownNodeName(node))),
+  );

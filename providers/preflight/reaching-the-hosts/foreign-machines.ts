@@ -2,14 +2,12 @@
 import { hasMember, stayingEtcd } from "../../change/members.ts";
 import { isLeavingNode, leavingNodeNames } from "../../change/nodes.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
-import type { ClusterNode } from "../../openshift/cluster/facts.ts";
-import { mayBeSameHost } from "../../openshift/host/addresses.ts";
-import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { isReachable } from "../../openshift/host/facts.ts";
 import { hasRole, retiringHosts } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
-import { ownNodeName } from "../nodes/known-nodes.ts";
+import { nodesCalledLike } from "../nodes/known-nodes.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or it serves something else by now. */
 export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
@@ -69,12 +67,10 @@ function whyOtherNodeMachine(
   const at = `at ${change.leavingNodes?.[name]?.address ?? name} answers another machine`;
   const other = differingMachine(identity.machineId, change.nodesOut?.[name]?.machine);
   if (other !== undefined) return `${at}: ${other}`;
-  const nodes = ifReachable(world.cluster)?.nodes ?? [];
-  const own = nodes.find((node) => node.name === name);
-  const isCalled = (node: ClusterNode): boolean =>
-    [identity.hostname, identity.fullName ?? ""].some((hostname) => mayBeSameHost(hostname, ownNodeName(node)));
-  if (own === undefined || isCalled(own)) return undefined;
   // clones of one image share their machine id
-  const isAnother = nodes.some(isCalled) || differingMachine(identity.machineId, own.machine) !== undefined;
-  return isAnother ? `${at}: it calls itself ${escapeControls(identity.hostname)}` : undefined;
+  const called = nodesCalledLike(identity, world);
+  const isAnother = called.length > 0 && !called.some((node) => node.name === name);
+  return isAnother && change.nodesOut?.[name]?.node !== undefined
+    ? `${at}: it calls itself ${escapeControls(identity.hostname)}`
+    : undefined;
 }

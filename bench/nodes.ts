@@ -15,7 +15,7 @@ import { editLabFile, stackFiles, withLineInGroup } from "../lab/stack.ts";
 import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";
-import { type PlayedHosts, playedMachineId, playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
+import { type PlayedSshHosts, playedMachineId, playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
 
 const wantedSeconds = 10;
 /** Heartbeats are rare, since the lab's API takes its processor time from pulumi. */
@@ -60,7 +60,7 @@ function secondsOfChildren(): number {
 /** The median of some previews of a case; the stack's configuration is as before afterwards. */
 async function measurePreview(
   stack: TestStack,
-  played: PlayedHosts,
+  played: PlayedSshHosts,
   name: PreviewCase,
   runs: number,
 ): Promise<PreviewCost> {
@@ -85,7 +85,7 @@ async function measurePreview(
 /** Gives these nodes a Node, a line in the inventory and one in the stack; the returned simulator keeps them Ready. */
 async function declareNodes(
   stack: TestStack,
-  { sshd }: PlayedHosts,
+  { sshd }: PlayedSshHosts,
   nodes: readonly [string, string][],
 ): Promise<NodeSimulator> {
   await Promise.all(

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { type Sshd, startSshd } from "../tests/remote/sshd.ts";
 
-export interface PlayedHosts {
+export interface PlayedSshHosts {
   readonly sshd: Sshd;
   /** It is removed by `stop`. */
   readonly folder: string;
@@ -93,7 +93,7 @@ function startHostNamespace(hostsFolder: string, name: string, address: string):
  * @param hosts name → loopback address
  * @param conf the text of each host's /etc/sysconfig/flanneld
  */
-export async function startPlayedHosts(hosts: Readonly<Record<string, string>>, conf: string): Promise<PlayedHosts> {
+export async function startPlayedHosts(hosts: Readonly<Record<string, string>>, conf: string): Promise<PlayedSshHosts> {
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-played-"));
   const addresses = Object.values(hosts);
   addresses.forEach((address, at) => plantHost(folder, address, conf, at));

@@ -332,7 +332,7 @@ describe("a host that leaves does so in its roles", () => {
   const byRole: readonly [Role, ...string[]][] = [
     ["master", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "StaticPods", "MasterConfig", "ServiceEndpoints"],
     ["etcd", "EtcdMembership"],
-    ["node", "NodeDrain", "NodeRemoval"],
+    ["node", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "NodeDrain", "NodeRemoval"],
   ];
   for (const [role, ...planners] of byRole)
     it(`${role}: work for ${planners.join(", ")}; others only take its name out of files`, () =>

@@ -394,9 +394,10 @@ describe("what is right", () => {
       masters: { m: { address: "10.0.0.1" } },
       loadBalancers: {},
       nodes: {},
+      retireNodes: false,
       inventory: { path: "./hosts", moveHostVars: false, commit: false },
       backup: { directory: "/backup", archive: "./backups", keep: 7, stamp: "", rehearsal: true },
-      drain: { timeout: 300, blocked: "leave" },
+      drain: { timeout: 300, atOnce: 1, blocked: "leave" },
       etcd: { hosts: {}, purge: false },
       flannel: { atOnce: 10 },
       lab: false,
@@ -407,9 +408,14 @@ describe("what is right", () => {
   });
 
   it("each of the drain's settings has its default of its own", () => {
-    assert.deepEqual(checkSettings(withKey("drain", { timeout: 60 })).drain, { timeout: 60, blocked: "leave" });
+    assert.deepEqual(checkSettings(withKey("drain", { timeout: 60 })).drain, {
+      timeout: 60,
+      atOnce: 1,
+      blocked: "leave",
+    });
     assert.deepEqual(checkSettings(withKey("drain", { blocked: "put-back" })).drain, {
       timeout: 300,
+      atOnce: 1,
       blocked: "put-back",
     });
   });
@@ -504,6 +510,7 @@ describe("what is right", () => {
         },
       },
       nodes: { n: { address: "10.0.0.3" } },
+      retireNodes: true,
       inventory: { path: "/etc/ansible/hosts", host: "admin", address: "10.0.0.4", moveHostVars: true, commit: false },
       backup: {
         directory: "/b",
@@ -512,7 +519,7 @@ describe("what is right", () => {
         stamp: "2026-11-23",
         rehearsal: { host: "etcd.example.com", address: "10.0.0.5" },
       },
-      drain: { timeout: 1800, blocked: "put-back" },
+      drain: { atOnce: 4, timeout: 1800, blocked: "put-back" },
       etcd: { purge: true, hosts: { "etcd-0": { address: "10.0.0.6" } } },
       flannel: { atOnce: 100 },
       lab: true,
@@ -537,6 +544,7 @@ describe("what is right", () => {
         "masters",
         "loadBalancers",
         "nodes",
+        "retireNodes",
         "inventory",
         "backup",
         "drain",

@@ -34,7 +34,7 @@ export function planPage(plan: Plan, footer?: string): string {
   const head = [
     ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
     "",
-    ...wrapText(standing, pageColumns + 1).map((line) => `    ${line}`),
+    ...(plan.change.leavingNodes ? wrapText(standing, pageColumns - 4) : [standing]).map((line) => `    ${line}`),
     `    about ${roundDuration(seconds)}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];

@@ -20,7 +20,7 @@ import { apiProcessesOn } from "./returns.ts";
 import { assertSucceeded, onlyWithAll, type PulumiRun, runScriptOn, TestStack } from "./stack.ts";
 
 const leaving = ["infra-1", "node-0", "node-1"];
-const masters = ["master-0", "master-1", "master-2"];
+const threeMasters = ["master-0", "master-1", "master-2"];
 let stack: TestStack;
 let simulator: NodeSimulator | undefined;
 
@@ -31,12 +31,15 @@ const onOneLine = ({ output }: PulumiRun): string => output.replace(/\s+/g, " ")
 async function assertRetired(names: readonly string[], staying: number): Promise<void> {
   const lists = [(await labNodeNames()).join(), readFileSync(stackFiles.inventory, "utf8")];
   for (const name of names) assert.ok(!lists.some((list) => list.includes(qualifiedName(name))), name);
-  assert.equal((await labNodeNames()).length, masters.length + staying);
+  assert.equal((await labNodeNames()).length, threeMasters.length + staying);
 }
 
 test("the preview says what moves, that there is room, and what is blocked", async () => {
   ({ stack, simulator } = await resetLabWithNodes("nodes"));
-  assertSucceeded(await stack.up());
+  // a line that comes after the first `up` is learnt by one that updates nothing of Preflight
+  const whole = readFileSync(stack.config, "utf8");
+  assertSucceeded(await stack.drop("node-1").up());
+  assertSucceeded(await stack.edit(() => whole).up());
   await allowNoDisruption();
   stack.edit((text) =>
     text.replace(
@@ -58,10 +61,10 @@ test("the preview says what moves, that there is room, and what is blocked", asy
 });
 
 test("two are drained while the third is blocked; later runs finish all three, and no request fails", async () => {
-  const apis = await apiProcessesOn(masters);
+  const apis = await apiProcessesOn(threeMasters);
   const started = Date.now();
   const { requests } = await besideRouteClients(async () => {
-    const blocked = await stack.upInBrief();
+    const blocked = await stack.own("pulumi", "up", "--yes", "--skip-preview", "--stack", stack.name);
     assert.notEqual(blocked.code, 0);
     assert.match(
       onOneLine(blocked),
@@ -74,7 +77,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
     await allowOneDisruption();
     // what is left once the Nodes are gone is known from the state alone
     await stack.meeting(["AnsibleInventory:1:before:fail"], () => stack.upInBrief());
-    assert.equal((await labNodeNames()).length, masters.length + 9);
+    assert.equal((await labNodeNames()).length, threeMasters.length + 9);
     const { plan, ran } = await upAsPlanned(stack, ["lb-0", "infra-1"]);
     assert.deepEqual(
       plan.parts.map(({ what }) => what),
@@ -87,10 +90,12 @@ test("two are drained while the third is blocked; later runs finish all three, a
     `three nodes leave: ${((Date.now() - started) / 1000).toFixed(0)} s; none of ${requests} requests failed`,
   );
   await assertRetired(leaving, 9);
+  const history = await stack.pulumi("stack", "history", "--stack", stack.name);
+  assert.match(history.output, /retire 3 nodes: infra-1\.example\.com, node-0\.example\.com, node-1\.example\.com/);
   assert.equal(await wantedRouterReplicas(), 1);
   for (const name of ["infra-1", "node-1"]) assert.equal(await nodeServiceStateOn(name), "inactive disabled");
   assert.equal((await runScriptOn("node-0", "systemctl is-active flanneld")).output, "inactive\n");
-  assert.deepEqual(await apiProcessesOn(masters), apis);
+  assert.deepEqual(await apiProcessesOn(threeMasters), apis);
   const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
   const found = report["node-1.example.com"]?.credentials.map(({ path }) => path);
   assert.ok(found?.includes("/etc/origin/node/node.kubeconfig"), String(found));
@@ -110,8 +115,18 @@ test("a pod without a host is told; then five nodes leave at once, through kills
   await besideRouteClients(async () => {
     await stack.killedBy("NodeDrain:drain-node:in:kill-engine");
     await stack.killedBy("NodeRemoval:delete-node:after:kill-engine");
-    await upAsPlanned(stack, [...masters, ...many]);
+    await upAsPlanned(stack, [...threeMasters, ...many]);
   });
   await assertRetired(many, 4);
+  await assertNothingToDo(stack);
+});
+
+test("a node and a master leave in one change", onlyWithAll, async () => {
+  stack.drop("node-8").drop("master-2").acknowledge("below-three-masters", "even-members");
+  await besideRouteClients(async () => {
+    const { plan } = await upAsPlanned(stack, [...threeMasters, "lb-0", "lb-1", "node-8"]);
+    assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire the node node-8\.example\.com/);
+  });
+  assert.deepEqual(await labNodeNames(), ["infra-0", "master-0", "master-1", "node-2", "node-9"].map(qualifiedName));
   await assertNothingToDo(stack);
 });

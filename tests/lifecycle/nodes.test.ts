@@ -77,7 +77,7 @@ const withNodeObject = (world: World, name: string, more: Partial<ClusterNode>):
 const nodesOfCluster = ({ world }: ImaginaryStack): string[] =>
   (ifReachable(world.cluster)?.nodes ?? []).flatMap((node) => (node.master ? [] : [node.name]));
 
-const inventoryOf = ({ world }: ImaginaryStack): string => ifReachable(world.inventory)?.texts.files[0]?.text ?? "";
+const inventoryTextIn = ({ world }: ImaginaryStack): string => ifReachable(world.inventory)?.texts.files[0]?.text ?? "";
 
 const poolsOf = ({ world }: ImaginaryStack): string =>
   Object.values(world.balancers)
@@ -106,7 +106,7 @@ describe("nodes whose lines are deleted", () => {
       "oc scale deploymentconfig/router -n default '--current-replicas=2' '--replicas=1'",
     ]);
     assert.deepEqual(nodesOfCluster(stack), ["infra-0", "node-2", "node-3", "node-4"]);
-    assert.doesNotMatch(inventoryOf(stack) + poolsOf(stack), /infra-1|node-1\b/);
+    assert.doesNotMatch(inventoryTextIn(stack) + poolsOf(stack), /infra-1|node-1\b/);
     assert.match(
       run.notes.join("\n"),
       /2 pods ask for 1 CPU, 2 GiB; 4 hosts have .* free; memory asked for: 10 % → 16 %; none stays/,
@@ -125,8 +125,8 @@ describe("nodes whose lines are deleted", () => {
       const second = doings(await upWith(stack));
       assert.ok(second.includes("report node-1"), `after ${most} steps`);
       assert.deepEqual(
-        [nodesOfCluster(stack), inventoryOf(stack), poolsOf(stack)],
-        [nodesOfCluster(whole), inventoryOf(whole), poolsOf(whole)],
+        [nodesOfCluster(stack), inventoryTextIn(stack), poolsOf(stack)],
+        [nodesOfCluster(whole), inventoryTextIn(whole), poolsOf(whole)],
       );
       assert.deepEqual((await upWith(stack)).updated, []);
     }
@@ -382,7 +382,7 @@ describe("a node with a member of etcd", () => {
     assert.deepEqual(stopped, ["origin-node"]);
     assert.ok(doings(run).includes(`delete-node ${host}`));
     assert.match(run.notes.join("\n"), /keeps its member of etcd/);
-    assert.ok(inventoryOf(stack).includes(host));
+    assert.ok(inventoryTextIn(stack).includes(host));
     assert.deepEqual((await upWith(stack)).updated, []);
   });
 

@@ -123,6 +123,7 @@ describe("a leaving master that stores data", () => {
       notes: [],
       routine: [],
       left: [],
+      room: [],
     });
   });
 });

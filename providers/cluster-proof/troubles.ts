@@ -1,6 +1,6 @@
 /** What works worse in the cluster than before the run, one sentence each. */
 import { groupBy } from "../collections.ts";
-import { isEvictable } from "../node-drain/drain-rehearsal.ts";
+import { controllerKey, isEvictable } from "../node-drain/drain-rehearsal.ts";
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/cluster/watched-leases.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
@@ -108,8 +108,8 @@ function nodeTroubles(nodes: readonly NodeBeat[], { first }: ProofProgress, know
 
 /** Pods that took the place of those that the drain moved: of the same owner. */
 function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed }: ProofQuestion): Trouble[] {
-  const moved = new Set(leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(ownerOf)));
-  const theirs = pending.filter((pod) => pod.controller !== "" && moved.has(ownerOf(pod)));
+  const moved = new Set(leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)));
+  const theirs = pending.filter((pod) => pod.controller !== "" && moved.has(controllerKey(pod)));
   return troublesByReason(
     theirs.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
     (names, isSingle, { placed, reason }) => ({
@@ -119,9 +119,6 @@ function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed 
     ({ reason }) => (reason === "" ? "nobody says why" : reason),
   );
 }
-
-const ownerOf = (pod: { namespace: string; owner: string; controller: string }): string =>
-  JSON.stringify([pod.namespace, pod.owner, pod.controller]);
 
 /** One sentence for all that have the same reason: a cluster may lose 300 Nodes at once. */
 function troublesByReason<T extends { readonly name: string }>(

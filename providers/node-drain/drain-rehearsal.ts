@@ -95,6 +95,10 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
   return escapeControls(whole.length > 300 ? `${whole.slice(0, 300)}…` : whole);
 };
 
+/** The same for all pods of one controller. */
+export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
+  `${pod.namespace}/${pod.owner}/${pod.controller}`;
+
 /** The first five, and how many more there are. */
 export const firstFew = (all: readonly string[]): string => firstOfList(all, 5);
 

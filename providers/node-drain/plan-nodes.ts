@@ -10,7 +10,14 @@ import { nodeNameOf } from "../openshift/host/identity.ts";
 import { leavingMasters, stayingMasters } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 import { Unanswered } from "../text/refusal.ts";
-import { finishedPodsInTheWay, firstFew, isEvictable, namespacedName, rehearseDrain } from "./drain-rehearsal.ts";
+import {
+  controllerKey,
+  finishedPodsInTheWay,
+  firstFew,
+  isEvictable,
+  namespacedName,
+  rehearseDrain,
+} from "./drain-rehearsal.ts";
 import { evictionOf, planDeletion } from "./plan-eviction.ts";
 import type { RoomPod } from "./room/facts.ts";
 import type { UnplacedPod } from "./room/placement.ts";
@@ -44,9 +51,6 @@ interface NodeToDrain {
   readonly shares: ReadonlySet<string>;
   readonly isBlocked: boolean;
 }
-
-export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
-  `${pod.namespace}/${pod.owner}/${pod.controller}`;
 
 /** The nodes that are not drained yet; those that a budget blocks now come last. */
 export function nodesToDrain(world: World, change: Change): NodeToDrain[] {

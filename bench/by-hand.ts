@@ -1,5 +1,5 @@
 /**
- * What a good administrator's own script does to retire the last master: the vendor's steps in their order, backups and
+ * What an administrator's quick script does to retire the last master: the vendor's steps in their order, backups and
  * balancers beside each other, the APIs one by one, each waited for until it is ready. It checks what he would: the
  * balancer's file, the list of members, readiness. It ends at the first command that fails.
  */
@@ -7,38 +7,93 @@ import { everyHost, qualifiedName } from "../lab/cluster.ts";
 import { apiProcessScript } from "../tests/lab/control-plane.ts";
 import { runScriptOn } from "../tests/lab/stack.ts";
 
-/** Its steps with their names, in their order. */
+/** A script's steps with their names, in their order; a name may come more than once. */
 export type ManualSteps = readonly (readonly [name: string, work: () => Promise<unknown>])[];
 
-const ocCommand = "KUBECONFIG=/etc/origin/master/admin.kubeconfig oc";
-const firstMaster = "master-0";
+export const ocCommand = "KUBECONFIG=/etc/origin/master/admin.kubeconfig oc";
+export const firstMaster = "master-0";
 
-async function runOnHost(host: string, script: string): Promise<string> {
+export async function runOnHost(host: string, script: string): Promise<string> {
   const { code, output } = await runScriptOn(host, `set -e\n${script}`);
   if (code !== 0) throw new Error(`${host}: ${script}\n${output.slice(-2000)}`);
   return output;
 }
-const runOnEach = (hosts: readonly string[], script: string): Promise<unknown> =>
+export const runOnEach = (hosts: readonly string[], script: string): Promise<unknown> =>
   Promise.all(hosts.map((host) => runOnHost(host, script)));
 
-const etcdctlAsFirst = (words: string): string =>
-  `ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints https://${everyHost[firstMaster] ?? ""}:2379 ${words}`;
-const switchOffScript = (manifest: string, port: number): string => `mkdir -p /etc/origin/node/pods/disabled
-mv /etc/origin/node/pods/${manifest} /etc/origin/node/pods/disabled/
+export const etcdctlAsFirst = (words: string, endpoints = `https://${everyHost[firstMaster] ?? ""}:2379`): string =>
+  `ETCDCTL_API=3 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/peer.crt --key /etc/etcd/peer.key --endpoints ${endpoints} ${words}`;
+export const switchOffScript = (manifest: string, port: number): string => `mkdir -p /etc/origin/node/pods/disabled
+[ ! -e /etc/origin/node/pods/${manifest} ] || mv /etc/origin/node/pods/${manifest} /etc/origin/node/pods/disabled/
 while ss -Hltn 'sport = :${port}' | grep -q .; do sleep 0.2; done`;
 
 /** The API of a master, from the order to end until another process is ready. */
-const restartApiScript = `old=$(${apiProcessScript})
+export const restartApiScript = `old=$(${apiProcessScript})
 master-restart api
 until now=$(${apiProcessScript}) && [ "$now" != "$old" ]; do sleep 0.2; done
 until [ "$(curl -sk -o /dev/null -w '%{http_code}' https://127.0.0.1:8443/healthz/ready)" = 200 ]; do sleep 0.2; done`;
 
+/** The hosts, and the vendor's steps that the quick script and the careful one do alike. */
+interface VendorSteps extends Readonly<
+  Record<"drain" | "removeMember" | "editMasters" | "flannel" | "removeNode", () => Promise<unknown>>
+> {
+  readonly staying: readonly string[];
+  readonly leaving: string;
+  /** The full name and the address of the one that leaves. */
+  readonly name: string;
+  readonly address: string;
+}
+
 /** @param masters how many there are before */
-export function manualSteps(masters: number): ManualSteps {
+export function vendorSteps(masters: number): VendorSteps {
   const staying = Array.from({ length: masters - 1 }, (_, n) => `master-${n}`);
   const leaving = `master-${masters - 1}`;
   const name = qualifiedName(leaving);
   const address = everyHost[leaving] ?? "";
+  return {
+    staying,
+    leaving,
+    name,
+    address,
+    drain: () =>
+      // pods that have ended would hold up the drain for ever
+      runOnHost(
+        firstMaster,
+        `${ocCommand} get pods --all-namespaces --field-selector spec.nodeName=${name},status.phase=Succeeded -o 'jsonpath={range .items[*]}{.metadata.namespace} {.metadata.name}{"\\n"}{end}' |
+while read -r namespace pod; do ${ocCommand} delete pod -n "$namespace" "$pod"; done
+${ocCommand} adm drain ${name} --ignore-daemonsets --delete-local-data --force --timeout=120s >/dev/null`,
+      ),
+    removeMember: async () => {
+      const members = (await runOnHost(firstMaster, etcdctlAsFirst("member list"))).split("\n");
+      const member = members.find((line) => line.includes(`//${address}:2380`)) ?? "";
+      await runOnHost(firstMaster, etcdctlAsFirst(`member remove ${member.split(",")[0] ?? ""}`));
+      await runOnHost(leaving, switchOffScript("etcd.yaml", 2379));
+    },
+    editMasters: () =>
+      runOnEach(
+        staying,
+        `sed -i -E 's#,?${name}=https://${address}:2380##' /etc/etcd/etcd.conf
+sed -i -e '\\#- https://${name}:2379#d' -e 's/masterCount: ${masters}/masterCount: ${masters - 1}/' /etc/origin/master/master-config.yaml
+sed -i -E 's#,${name.replaceAll(".", String.raw`\.`)}##' /etc/origin/master/master.env`,
+      ),
+    flannel: async () => {
+      for (const host of [...staying, "node-0"])
+        await runOnHost(
+          host,
+          `sed -i -E 's#,https://[^,]*${leaving}[^,"]*:2379##' /etc/sysconfig/flanneld
+systemctl --job-mode=ignore-dependencies restart flanneld`,
+        );
+    },
+    removeNode: async () => {
+      await runOnHost(leaving, "systemctl disable --now origin-node 2>/dev/null");
+      await runOnHost(firstMaster, `${ocCommand} delete node ${name}`);
+    },
+  };
+}
+
+/** @param masters how many there are before */
+export function quickSteps(masters: number): ManualSteps {
+  const { staying, leaving, address, ...vendor } = vendorSteps(masters);
   return [
     [
       "back up",
@@ -64,60 +119,16 @@ haproxy -c -f /etc/haproxy/haproxy.cfg >/dev/null
 systemctl reload haproxy`,
         ),
     ],
-    [
-      "drain",
-      () =>
-        // pods that have ended would hold up the drain for ever
-        runOnHost(
-          firstMaster,
-          `${ocCommand} get pods --all-namespaces --field-selector spec.nodeName=${name},status.phase=Succeeded -o 'jsonpath={range .items[*]}{.metadata.namespace} {.metadata.name}{"\\n"}{end}' |
-while read -r namespace pod; do ${ocCommand} delete pod -n "$namespace" "$pod"; done
-${ocCommand} adm drain ${name} --ignore-daemonsets --delete-local-data --force --timeout=120s >/dev/null`,
-        ),
-    ],
+    ["drain", vendor.drain],
     [
       "switch off",
       () =>
         runOnHost(leaving, `${switchOffScript("controller.yaml", 8444)}\n${switchOffScript("apiserver.yaml", 8443)}`),
     ],
-    [
-      "etcd",
-      async () => {
-        const members = (await runOnHost(firstMaster, etcdctlAsFirst("member list"))).split("\n");
-        const member = members.find((line) => line.includes(`//${address}:2380`)) ?? "";
-        await runOnHost(firstMaster, etcdctlAsFirst(`member remove ${member.split(",")[0] ?? ""}`));
-        await runOnHost(leaving, switchOffScript("etcd.yaml", 2379));
-      },
-    ],
-    [
-      "restart API",
-      async () => {
-        await runOnEach(
-          staying,
-          `sed -i -E 's#,?${name}=https://${address}:2380##' /etc/etcd/etcd.conf
-sed -i -e '\\#- https://${name}:2379#d' -e 's/masterCount: ${masters}/masterCount: ${masters - 1}/' /etc/origin/master/master-config.yaml
-sed -i -E 's#,${name.replaceAll(".", String.raw`\.`)}##' /etc/origin/master/master.env`,
-        );
-        for (const host of staying) await runOnHost(host, restartApiScript);
-      },
-    ],
-    [
-      "flannel",
-      async () => {
-        for (const host of [...staying, "node-0"])
-          await runOnHost(
-            host,
-            `sed -i -E 's#,https://[^,]*${leaving}[^,"]*:2379##' /etc/sysconfig/flanneld
-systemctl --job-mode=ignore-dependencies restart flanneld`,
-          );
-      },
-    ],
-    [
-      "node",
-      async () => {
-        await runOnHost(leaving, "systemctl disable --now origin-node 2>/dev/null");
-        await runOnHost(firstMaster, `${ocCommand} delete node ${name}`);
-      },
-    ],
+    ["etcd", vendor.removeMember],
+    ["edit", vendor.editMasters],
+    ...staying.map((host) => ["restart API", () => runOnHost(host, restartApiScript)] as const),
+    ["flannel", vendor.flannel],
+    ["node", vendor.removeNode],
   ];
 }

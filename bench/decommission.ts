@@ -1,24 +1,39 @@
 /**
- * `npm run bench:decommission [-- <pairs> [<masters>] [--data <MB>] [--programs <folder>]]`, as root on a machine that
- * can start the lab: the last of four masters is retired by `pulumi up` and by an administrator's own script
- * (by-hand.ts), in turn, each on a new lab with the same clients beside it and, with `--data`, that much in etcd;
- * `--programs` as for `lab up`. Prints each step's seconds, the failed requests, our memory, and the floor: the starts
- * of the APIs that stay, which may not overlap. Wanted: no request of ours lost.
+ * `npm run bench:decommission [-- <rounds> [<masters>] [--leads <what>] [--data <MB>] [--programs <folder>] [--alone]]`,
+ * as root on a machine that can start the lab: the last of four masters is retired by a quick script (by-hand.ts), by a
+ * careful one (by-hand-careful.ts) and by `pulumi up`, in turn, each on a new lab with the same clients beside it.
+ * `--leads`: the master that leaves leads the `controllers` (so by default), `etcd`, `both` or `nothing`; `--data`:
+ * that much is in etcd; `--programs` as for `lab up`; `--alone` leaves the scripts out. Prints each step's seconds, the
+ * failed requests, our preview, memory and where our seconds went, both ratios, and the floor: the starts of the APIs
+ * that stay, which may not overlap. Wanted: no request of ours lost.
  */
 import { randomBytes } from "node:crypto";
-import { globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { everyHost } from "../lab/cluster.ts";
+import { everyHost, workFolder } from "../lab/cluster.ts";
 import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
 import { type LabOptions, removeLab, resetLab } from "../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
-import { stackFiles } from "../lab/stack.ts";
+import { median } from "../providers/collections.ts";
 import { parseEndpointStatus } from "../providers/openshift/etcd/answers.ts";
-import { readRecord } from "../providers/remote/record/read.ts";
-import { TestStack, askEtcdctl, memberIdsOn, restartEtcd, runScriptOn } from "../tests/lab/stack.ts";
+import { timingsVariable } from "../providers/remote/machine/timings.ts";
+import { giveLeasesTo } from "../tests/lab/control-plane.ts";
+import {
+  askEtcdctl,
+  assertSucceeded,
+  makeLeader,
+  memberIdsOn,
+  type PulumiRun,
+  restartEtcd,
+  runScriptOn,
+  TestStack,
+} from "../tests/lab/stack.ts";
+import { Failed } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";
-import { manualSteps } from "./by-hand.ts";
+import { carefulSteps } from "./by-hand-careful.ts";
+import { firstMaster, type ManualSteps, quickSteps, vendorSteps } from "./by-hand.ts";
+import { type SecondsSpent, secondsSpentIn } from "./seconds-spent.ts";
 
 /** Data for the lab's etcd, until each member holds as much as one of a large cluster. */
 const clients = 32;
@@ -89,15 +104,26 @@ interface Measured {
 
 const elapsedSeconds = (started: number): number => (Date.now() - started) / 1000;
 
-/** A cluster, and the MB that its etcd has before anything is measured. */
-type Lab = LabOptions & { readonly data: number };
+/** A cluster, the MB that its etcd has before anything is measured, and what the master that leaves leads. */
+type Lab = LabOptions & { readonly data: number; readonly leads: string };
 
-async function beginLab({ data, ...options }: Lab): Promise<void> {
+/** Left to chance, this alone would decide over 30 s. */
+const leaderships = ["controllers", "etcd", "both", "nothing"];
+
+async function beginLab({ data, leads, ...options }: Lab): Promise<void> {
   await resetLab(options);
   if (data > 0) await fillEtcd(options.masters, data);
+  const { staying, leaving } = vendorSteps(options.masters);
+  const isLed = (what: string): boolean => leads === what || leads === "both";
+  await (isLed("etcd") ? makeLeader(leaving) : makeLeader(firstMaster, ...staying));
+  const holder = isLed("controllers") ? leaving : firstMaster;
+  await giveLeasesTo(
+    holder,
+    [...staying, leaving].filter((name) => name !== holder),
+  );
 }
 
-async function measureWithClients(work: () => Promise<ReadonlyMap<string, number>>): Promise<Measured> {
+async function measureWithClients(work: () => Promise<Measured["steps"]>): Promise<Measured> {
   const load = await startLoad(["192.168.55.5", "192.168.55.6"], {
     fresh: 200,
     kept: 200,
@@ -115,74 +141,127 @@ async function measureWithClients(work: () => Promise<ReadonlyMap<string, number
   }
 }
 
-async function measureProgram(lab: Lab): Promise<Measured> {
+interface MeasuredProgram extends Measured {
+  readonly spent: SecondsSpent;
+  readonly preview: SecondsSpent & { readonly seconds: number };
+}
+
+/** A run of pulumi that succeeds, and where its seconds went. */
+async function timedRun(
+  stack: TestStack,
+  name: string,
+  run: () => Promise<PulumiRun>,
+): Promise<MeasuredProgram["preview"]> {
+  const path = join(workFolder, `timings-${name}.jsonl`);
+  rmSync(path, { force: true });
+  const ran = await stack.with({ [timingsVariable]: path }, run);
+  assertSucceeded(ran);
+  return { seconds: ran.took, ...secondsSpentIn(path, ran.took) };
+}
+
+async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   const { masters } = lab;
   await beginLab(lab);
   const stack = await TestStack.create("bench", masters);
   // as it is for those who set nothing
   stack.edit((text) => text.replaceAll(/, drain: \d+/g, ""));
   if (masters % 2 === 1) stack.acknowledge("even-members");
-  const adopted = await stack.up();
-  if (adopted.code !== 0) throw new Error(adopted.output.slice(-4000));
+  assertSucceeded(await stack.up());
   stack.drop(`master-${masters - 1}`);
-  return measureWithClients(async () => {
-    const ran = await stack.upInBrief();
-    if (ran.code !== 0) throw new Error(ran.output.slice(-4000));
-    const run = readRecord(readFileSync(join(stackFiles.archive, "transcript.jsonl"), "utf8").split("\n")).runs.at(-1);
-    const steps = new Map<string, number>();
-    for (const { begin, end } of run?.steps.values() ?? [])
-      steps.set(begin.does, (steps.get(begin.does) ?? 0) + (end?.seconds ?? 0));
-    return steps;
+  const preview = await timedRun(stack, "preview", () => stack.previewInBrief());
+  let spent: SecondsSpent = preview;
+  const measured = await measureWithClients(async () => {
+    spent = await timedRun(stack, "up", () => stack.upInBrief());
+    return spent.byStep;
   });
+  return { ...measured, spent, preview };
 }
 
-async function measureManualSteps(lab: Lab): Promise<Measured> {
+async function measureScript(lab: Lab, script: (masters: number) => ManualSteps): Promise<Measured> {
   await beginLab(lab);
   return measureWithClients(async () => {
     const steps = new Map<string, number>();
-    for (const [name, work] of manualSteps(lab.masters)) {
+    for (const [name, work] of script(lab.masters)) {
       const started = Date.now();
       await work();
-      steps.set(name, elapsedSeconds(started));
+      steps.set(name, (steps.get(name) ?? 0) + elapsedSeconds(started));
     }
     return steps;
   });
 }
 
-function printMeasured(name: string, { seconds, steps, clients }: Measured): void {
+/** Prints it, and proves that the member is gone. */
+async function tellMeasured<M extends Measured>(name: string, { masters }: Lab, measuring: Promise<M>): Promise<M> {
+  const measured = await measuring;
+  const { seconds, steps, clients } = measured;
   showProgress(
     `${name}: ${seconds.toFixed(0)} s; ${[...steps].map(([step, took]) => `${step} ${took.toFixed(1)}`).join(", ")}`,
   );
   showProgress(`${name}: ${loadInWords(clients)}`);
   for (const message of clients.failed.slice(0, 5)) showProgress(`  ${message}`);
+  if ((await memberIdsOn("master-0")).length !== masters - 1) throw new Error("a member of etcd too many, or too few");
+  return measured;
+}
+
+const spentInWords = ({ steps, looks, engine }: Omit<SecondsSpent, "byStep">): string =>
+  `steps ${steps.toFixed(1)} s, looks ${looks.toFixed(1)} s, engine ${engine.toFixed(1)} s`;
+
+interface Round {
+  readonly scripts: { readonly quick: Measured; readonly careful: Measured } | undefined;
+  readonly up: MeasuredProgram;
+}
+
+async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<Round> {
+  const scripts = isAlone
+    ? undefined
+    : {
+        quick: await tellMeasured(`${round}: quick script`, lab, measureScript(lab, quickSteps)),
+        careful: await tellMeasured(`${round}: careful script`, lab, measureScript(lab, carefulSteps)),
+      };
+  const memory = watchProviders();
+  const up = await tellMeasured(`${round}: pulumi up`, lab, measureProgram(lab));
+  showProgress(`${round}: pulumi up: ${spentInWords(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
+  showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${spentInWords(up.preview)}`);
+  return { scripts, up };
+}
+
+function printMedians(rounds: readonly Round[]): void {
+  const middle = (of: (round: Round) => number | undefined): number =>
+    median(rounds.flatMap((round) => of(round) ?? [])) ?? NaN;
+  const [ours, preview] = [middle(({ up }) => up.seconds), middle(({ up }) => up.preview.seconds)];
+  const spent = (part: "steps" | "looks" | "engine"): number => middle(({ up }) => up.spent[part]);
+  const parts = spentInWords({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
+  showProgress(`medians: pulumi up ${ours.toFixed(0)} s (${parts}), preview ${preview.toFixed(1)} s`);
+  if (rounds.some(({ scripts }) => scripts === undefined)) return;
+  for (const script of ["quick", "careful"] as const) {
+    const seconds = middle(({ scripts }) => scripts?.[script].seconds);
+    showProgress(`medians: ${script} script ${seconds.toFixed(0)} s; ratio ${(ours / seconds).toFixed(2)}`);
+  }
+  const floor = middle(({ scripts }) => scripts?.quick.steps.get("restart API"));
+  showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
 }
 
 await main(async () => {
   const { values, positionals } = parseArgs({
-    options: { data: { type: "string", default: "0" }, programs: { type: "string" } },
+    options: {
+      data: { type: "string", default: "0" },
+      programs: { type: "string" },
+      leads: { type: "string", default: "controllers" },
+      alone: { type: "boolean", default: false },
+    },
     allowPositionals: true,
   });
-  const [pairs = 1, masters = 4] = positionals.map(Number);
-  const lab = { masters, ...values, data: Number(values.data) };
-  const lost: number[] = [];
+  const [wanted = 1, masters = 4] = positionals.map(Number);
+  const { alone, ...options } = values;
+  if (!leaderships.includes(options.leads))
+    throw new Failed(`--leads takes ${leaderships.join(", ")}, not ${options.leads}.`);
+  const lab = { masters, ...options, data: Number(options.data) };
+  const rounds: Round[] = [];
   try {
-    for (let pair = 1; pair <= pairs; pair += 1) {
-      const hand = await measureManualSteps(lab);
-      printMeasured(`${pair}: by hand`, hand);
-      const memory = watchProviders();
-      const up = await measureProgram(lab);
-      printMeasured(`${pair}: pulumi up`, up);
-      showProgress(`${pair}: pulumi up: at most ${memory().toFixed(0)} MiB of memory`);
-      if ((await memberIdsOn("master-0")).length !== masters - 1)
-        throw new Error("a member of etcd too many, or too few");
-      lost.push(up.clients.failed.length);
-      const floor = hand.steps.get("restart API") ?? 0;
-      showProgress(
-        `${pair}: ratio ${(up.seconds / hand.seconds).toFixed(2)}; the floor, API after API: ${floor.toFixed(0)} s`,
-      );
-    }
+    while (rounds.length < wanted) rounds.push(await measureRound(rounds.length + 1, lab, alone));
   } finally {
     await removeLab();
   }
-  return lost.every((count) => count === 0) ? 0 : 1;
+  printMedians(rounds);
+  return rounds.every(({ up }) => up.clients.failed.length === 0) ? 0 : 1;
 });

@@ -11,6 +11,7 @@ import { standingNow } from "../pages/cluster-standing.ts";
 import { runWithFaults } from "../remote/fault-injection/inject.ts";
 import { Harm } from "../remote/host/errors.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
+import { withTiming } from "../remote/machine/timings.ts";
 import type { StepPlace } from "../remote/record/run-record.ts";
 import { Refusal, messageOf } from "../text/refusal.ts";
 import { Interrupted } from "./interruption.ts";
@@ -101,7 +102,9 @@ async function carryOutStep(
   const place = { resource, number: point.number, of: steps.length };
   const cut = () => context.session.connections.cut(step.host);
   progress.begun.set(step, started);
-  const remembered = await runWithFaults(point, () => applyStep(context, step, place), cut);
+  const remembered = await withTiming("step", step.do, () =>
+    runWithFaults(point, () => applyStep(context, step, place), cut),
+  );
   if (remembered !== undefined) progress.records.push({ step, record: remembered });
   const took = `${((Date.now() - started) / 1000).toFixed(1)} s`;
   note(step, took);

@@ -14,6 +14,7 @@ import type { RemoteHost } from "../remote/host/host.ts";
 import { type Lock, lockAll } from "../remote/lock/take-lock.ts";
 import { engineAnswers, requireEngine } from "../remote/machine/engine.ts";
 import { expandHome } from "../remote/machine/home.ts";
+import { withTiming } from "../remote/machine/timings.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
 import type { LogInSettings, Settings } from "../settings.ts";
@@ -88,7 +89,7 @@ export class Session {
     asks?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, change.logIns);
-    const result = await this.#looks.at(change, begun, asks);
+    const result = await withTiming("look", (asks ?? []).join(), () => this.#looks.at(change, begun, asks));
     this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
     return result;
   }

@@ -2,6 +2,7 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import type { Step } from "../change/step.ts";
+import { median } from "../collections.ts";
 import type { RecordEntry } from "../remote/record/entries.ts";
 
 /** Bytes of the transcript's end that are read. */
@@ -54,9 +55,6 @@ function doneStepOn(line: string): { does: string; seconds: number } | undefined
     return undefined;
   }
 }
-
-const median = (values: readonly number[]): number | undefined =>
-  values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 
 /** Empty when there is none. */
 async function endOfTranscript(path: string): Promise<string> {

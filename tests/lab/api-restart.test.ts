@@ -5,21 +5,15 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import { type PulumiRun, TestStack, eventually, runScriptOn } from "./stack.ts";
+import { giveLeasesTo } from "./control-plane.ts";
+import { type PulumiRun, TestStack, runScriptOn } from "./stack.ts";
 
 const runOc = (words: string) => runScriptOn("master-0", `KUBECONFIG=/etc/origin/master/admin.kubeconfig oc ${words}`);
-const manifest = "/etc/origin/node/pods/controller.yaml";
 /** What an API needs to start, and does not miss while it runs. */
 const etcdClientKey = "/etc/origin/master/master.etcd-client.key";
 let stack: TestStack;
 let ran: PulumiRun;
 let startTimes: ReadonlyMap<string, string>;
-
-/** Who holds the controllers' leases. */
-async function leaders(): Promise<string[]> {
-  const { output } = await runOc("get configmaps -n kube-system -o yaml");
-  return [...output.matchAll(/"holderIdentity":"(master-\d)/g)].map(([, name = ""]) => name);
-}
 
 /** How often the containers of the masters' pods were started again. */
 async function restarts(): Promise<ReadonlyMap<string, string>> {
@@ -30,14 +24,7 @@ async function restarts(): Promise<ReadonlyMap<string, string>> {
 
 before(async () => {
   await resetLab({ masters: 4 });
-  // the others' controllers are away until the first master leads all three
-  const others = ["master-1", "master-2", "master-3"];
-  for (const name of others) await runScriptOn(name, `mv ${manifest} /root/`);
-  await eventually("master-0 leads the controllers", 120, async () => {
-    const seen = await leaders();
-    return seen.length === 3 && seen.every((name) => name === "master-0") ? undefined : seen.join();
-  });
-  for (const name of others) await runScriptOn(name, `mv /root/controller.yaml ${manifest}`);
+  await giveLeasesTo("master-0", ["master-1", "master-2", "master-3"]);
   stack = await TestStack.create("api-restart");
   const adopted = await stack.up();
   assert.equal(adopted.code, 0, adopted.output.slice(-4000));

@@ -1,5 +1,5 @@
 /** A master's own processes, whose names and command lines differ between the lab's programs and real ones. */
-import { runScriptOn } from "./stack.ts";
+import { eventually, runScriptOn } from "./stack.ts";
 
 /** All names that they have. */
 export const controlPlaneProcesses = "openshift 3.11 kube-apiserver kube-controller-manager kube-scheduler etcd";
@@ -28,4 +28,28 @@ export async function etcdOfApi(host: string): Promise<string[]> {
   if (code !== 0 || urls === undefined)
     throw new Error(`${host} does not tell with which etcd its API runs: ${output}`);
   return urls.split(",");
+}
+
+/** The master of each lease of the controllers, as the API of this one tells. */
+export async function leaseHoldersOn(host: string): Promise<string[]> {
+  const { output } = await runScriptOn(host, "oc get configmaps -n kube-system -o yaml");
+  return [...output.matchAll(/"holderIdentity":"(master-\d)/g)].map(([, name = ""]) => name);
+}
+
+/** The others' controllers are away until this master holds all three leases. */
+export async function giveLeasesTo(master: string, others: readonly string[]): Promise<void> {
+  const manifest = "/etc/origin/node/pods/controller.yaml";
+  const wrong = async (): Promise<string | undefined> => {
+    const seen = await leaseHoldersOn(master);
+    return seen.length === 3 && seen.every((name) => name === master) ? undefined : seen.join();
+  };
+  await Promise.all(others.map((name) => runScriptOn(name, `mv ${manifest} /root/`)));
+  const listens = "ss -Hltn 'sport = :8444' | grep -q .";
+  await Promise.all(others.map((name) => runScriptOn(name, `while ${listens}; do sleep 0.5; done`)));
+  await eventually(`${master} leads the controllers`, 120, wrong);
+  await Promise.all(
+    others.map((name) =>
+      runScriptOn(name, `mv /root/controller.yaml ${manifest}; until ${listens}; do sleep 0.5; done`),
+    ),
+  );
 }

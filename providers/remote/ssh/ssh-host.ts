@@ -13,6 +13,7 @@ import {
   defaultOutputLimit,
   isAcceptedExit,
 } from "../host/host.ts";
+import { withTiming } from "../machine/timings.ts";
 import { type CarriedLines, noLines } from "../record/journal.ts";
 import { recordBeginning, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
 import { sshCommandLine, sudoRefusal } from "./command-line.ts";
@@ -34,12 +35,14 @@ export class SshHost implements RemoteHost {
   }
 
   ask(script: string, options: CommandOptions): Promise<CommandResult> {
-    return this.#send(script, options, false);
+    return withTiming("command", `${this.name}: ${options.what}`, () => this.#send(script, options, false));
   }
 
   run(script: string, options: CommandOptions): Promise<CommandResult> {
     return recordCommand(this.#sent(script, options), () =>
-      this.#send(...withCommandFault(this.name, script, options), true),
+      withTiming("command", `${this.name}: ${options.what}`, () =>
+        this.#send(...withCommandFault(this.name, script, options), true),
+      ),
     );
   }
 

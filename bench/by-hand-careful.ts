@@ -1,0 +1,175 @@
+/**
+ * What a careful administrator's script does to retire the last master without losing a request. Besides the vendor's
+ * steps: the backups are copied off the hosts and compared, every master is out of the pools before its API ends, open
+ * sessions are waited for by the rule that `up` has, and leases, members, pools and Nodes are proved. What may go side
+ * by side does. It shows no plan, takes no lock, keeps no record, rehearses no restore, and cannot be run again after
+ * a failure.
+ */
+import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { everyHost, workFolder } from "../lab/cluster.ts";
+import { sshWords } from "../lab/lab.ts";
+import { stackFiles } from "../lab/stack.ts";
+import {
+  type ManualSteps,
+  etcdctlAsFirst,
+  firstMaster,
+  ocCommand,
+  restartApiScript,
+  runOnHost,
+  switchOffScript,
+  vendorSteps,
+} from "./by-hand.ts";
+
+const balancers = ["lb-0", "lb-1"];
+
+/** Runs a script that writes the file, copies that here, and compares the hashes. */
+async function backUpByHand(host: string, path: string, script: string): Promise<void> {
+  const [there] = (await runOnHost(host, `mkdir -p /backup\n{ ${script}\n} >/dev/null 2>&1\nsha256sum ${path}`)).split(
+    " ",
+  );
+  const copy = spawn("ssh", sshWords(host, [`cat ${path}`]), { stdio: ["ignore", "pipe", "inherit"] });
+  const [bytes] = await Promise.all([buffer(copy.stdout), once(copy, "close")]);
+  await writeFile(join(workFolder, `by-hand-${host}${path.replaceAll("/", "-")}`), bytes, { mode: 0o600, flush: true });
+  if (createHash("sha256").update(bytes).digest("hex") !== there)
+    throw new Error(`${host}: the copy of ${path} differs`);
+}
+
+const packByHand = (host: string, name: string, paths: string): Promise<void> =>
+  backUpByHand(host, `/backup/${name}.tar.gz`, `tar -czf /backup/${name}.tar.gz -C / ${paths}`);
+
+/** Ends when no session is open, none has ended for 5 s, or after 60 s. */
+const sessionsScript = (address: string): string => `least=999999 begun=$(date +%s%3N) fell=$begun
+while left=$(ss -Htn state established dst ${address}:8443 | wc -l) now=$(date +%s%3N)
+  [ $left -ge $least ] || least=$left fell=$now
+  [ $left -gt 0 ] && [ $((now - fell)) -lt 5000 ] && [ $((now - begun)) -lt 60000 ]; do sleep 0.2; done`;
+
+const haproxyFile = "/etc/haproxy/haproxy.cfg";
+const tellHaproxy = (words: string): string => `echo '${words}' | socat stdio /var/lib/haproxy/stats`;
+const serverName = (host: string): string => host.replace("-", "");
+
+/** Edits the file, and waits until a new process has loaded it. */
+const reloadWith = (edit: string): string => `sed -i '${edit}' ${haproxyFile}
+haproxy -c -f ${haproxyFile} >/dev/null
+old=$(${tellHaproxy("show info")} | grep ^Pid)
+systemctl reload haproxy
+until now=$(${tellHaproxy("show info")} 2>/dev/null | grep ^Pid) && [ "$now" != "$old" ]; do sleep 0.2; done`;
+
+/** Until its first check has ended haproxy calls a server UP all the same. */
+const serversUpScript = (hosts: readonly string[]): string =>
+  `until [ "$(${tellHaproxy("show stat")} | grep -E ',(${hosts.map(serverName).join("|")}),' | grep ,UP, | grep -vc INI,)" = ${hosts.length} ]; do sleep 0.2; done`;
+
+/** By the runtime socket where that may change a server, else by the file. */
+function switchServer(balancer: string, host: string, state: "drain" | "ready"): string {
+  if (balancer === "lb-1") return tellHaproxy(`set server atomic-openshift-api/${serverName(host)} state ${state}`);
+  return reloadWith(`/^ *server *${serverName(host)} /s/${state === "drain" ? "$/ disabled" : " disabled$/"}/`);
+}
+
+const onEveryBalancer = (script: (balancer: string) => string): Promise<unknown> =>
+  Promise.all(balancers.map((balancer) => runOnHost(balancer, script(balancer))));
+
+const holdersScript = `${ocCommand} get configmaps,endpoints,leases -n kube-system -o json | grep holderIdentity`;
+
+/** @param masters how many there are before */
+export function carefulSteps(masters: number): ManualSteps {
+  const { staying, leaving, name, address, ...vendor } = vendorSteps(masters);
+  const endpoints = staying.map((host) => `https://${everyHost[host] ?? ""}:2379`).join();
+  const healthy = `until ${etcdctlAsFirst("endpoint health", endpoints)}; do sleep 0.2; done`;
+  const restart = (host: string): ManualSteps => [
+    [
+      "out of the pools",
+      () => onEveryBalancer((one) => `${switchServer(one, host, "drain")}\n${sessionsScript(everyHost[host] ?? "")}`),
+    ],
+    ["restart API", () => runOnHost(host, restartApiScript)],
+    [
+      "into the pools",
+      () => onEveryBalancer((one) => `${switchServer(one, host, "ready")}\n${serversUpScript([host])}`),
+    ],
+  ];
+  return [
+    ["health", () => runOnHost(firstMaster, healthy)],
+    [
+      "back up",
+      () =>
+        Promise.all([
+          ...[...staying, leaving].flatMap((host) => [
+            packByHand(host, "files", "etc/origin etc/etcd etc/sysconfig"),
+            packByHand(host, "etcd-config", "etc/etcd"),
+          ]),
+          backUpByHand(
+            firstMaster,
+            "/backup/etcd.db",
+            `${etcdctlAsFirst("snapshot save /backup/etcd.db")} && ${etcdctlAsFirst("snapshot status /backup/etcd.db")}`,
+          ),
+          backUpByHand(
+            firstMaster,
+            "/backup/v2.tar.gz",
+            "ETCDCTL_API=2 etcdctl backup --data-dir /var/lib/etcd --backup-dir /backup/v2 && tar -czf /backup/v2.tar.gz -C /backup v2",
+          ),
+        ]),
+    ],
+    [
+      "balancers",
+      () =>
+        onEveryBalancer(
+          () => `cp -p ${haproxyFile} /root/haproxy.cfg.old
+${reloadWith(`/^ *server .* ${address}:8443/d`)}
+${serversUpScript(staying)}
+${sessionsScript(address)}`,
+        ),
+    ],
+    ["drain", vendor.drain],
+    [
+      "switch off",
+      async () => {
+        await runOnHost(leaving, switchOffScript("controller.yaml", 8444));
+        await runOnHost(firstMaster, `while ${holdersScript} | grep -q ${leaving}; do sleep 0.5; done`);
+        await runOnHost(leaving, switchOffScript("apiserver.yaml", 8443));
+      },
+    ],
+    [
+      "etcd",
+      async () => {
+        await runOnHost(firstMaster, healthy);
+        // etcd 3.2 hands its leadership over only when it ends
+        const isLeader = (
+          await runOnHost(firstMaster, etcdctlAsFirst("endpoint status", `https://${address}:2379`))
+        ).includes(", true,");
+        if (isLeader) {
+          await runOnHost(leaving, switchOffScript("etcd.yaml", 2379));
+          await runOnHost(
+            firstMaster,
+            `until ${etcdctlAsFirst("endpoint status", endpoints)} | grep -q ', true,'; do sleep 0.2; done`,
+          );
+        }
+        await vendor.removeMember();
+        await runOnHost(firstMaster, healthy);
+      },
+    ],
+    ["edit", vendor.editMasters],
+    ...staying.flatMap(restart),
+    ["flannel", vendor.flannel],
+    ["node", vendor.removeNode],
+    [
+      "inventory",
+      async () => {
+        const lines = (await readFile(stackFiles.inventory, "utf8")).split("\n");
+        await writeFile(stackFiles.inventory, lines.filter((line) => !line.startsWith(name)).join("\n"));
+      },
+    ],
+    [
+      "prove",
+      () =>
+        runOnHost(
+          firstMaster,
+          `while ${ocCommand} get endpoints kubernetes -n default -o yaml | grep -qw ${address}; do sleep 0.5; done
+while ${ocCommand} get nodes --no-headers | grep -q NotReady; do sleep 0.5; done
+${healthy}`,
+        ),
+    ],
+  ];
+}

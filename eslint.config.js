@@ -10,7 +10,7 @@ const effectful = [
   "providers/chain.ts",
 ];
 /** What the engine is told, and how it calls. */
-const engineSide = ["providers/{dynamic,runtime}.ts", "providers/lifecycle/{plan-apply-resume,provider}.ts"];
+const engineSide = ["providers/{dynamic,runtime,engine-providers}.ts", "providers/lifecycle/{plan-apply-resume,provider}.ts"];
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",
@@ -21,7 +21,7 @@ const pureInRemote = [
 /** What is pure may not touch: it is data and text, and those need no world. node:crypto is there for its hashes. */
 const effects = [
   {
-    regex: "/(remote|lifecycle)/|/(apply|look)[^/]*\\.ts$|/(resource|dynamic|runtime|chain)\\.ts$",
+    regex: "/(remote|lifecycle)/|/(apply|look)[^/]*\\.ts$|/(resource|dynamic|runtime|engine-providers|chain)\\.ts$",
     message: "this file is pure: effects live in apply*.ts, look*.ts, lifecycle/ and remote/",
   },
   { group: ["@pulumi/*", "ssh2"], message: "this file is pure: it knows neither the engine nor SSH" },
@@ -49,7 +49,7 @@ const impureSyntax = [
 const ssh = { group: ["ssh2"], message: "only providers/remote/ssh/ speaks SSH" };
 const engine = {
   group: ["@pulumi/pulumi"],
-  message: "only dynamic.ts, runtime.ts, providers/lifecycle/ and the components speak to the engine",
+  message: "only dynamic.ts, engine-providers.ts, providers/lifecycle/ and the components speak to the engine",
 };
 const nodeTests = { from: "package", package: "node:test", name: ["test", "it", "describe", "suite"] };
 
@@ -117,6 +117,7 @@ export default defineConfig(
     files: ["tests/**"],
     rules: { "@typescript-eslint/no-floating-promises": ["error", { allowForKnownSafeCalls: [nodeTests] }] },
   },
+  { files: ["**/*.cjs"], languageOptions: { sourceType: "commonjs" } },
   {
     files: ["**/*.js", "**/*.mjs"],
     languageOptions: { globals: { process: "readonly", console: "readonly", Buffer: "readonly", URL: "readonly" } },

@@ -1,7 +1,9 @@
 /** The stack's configuration → one ControlPlane. */
-import { ControlPlane } from "./components/control-plane.ts";
+import type * as component from "./components/control-plane.ts";
+import { loadBundled } from "./providers/remote/machine/bundled.ts";
 
-const stackControlPlane = new ControlPlane("control-plane");
+const loaded = loadBundled("components/control-plane.ts") as typeof component;
+const stackControlPlane = new loaded.ControlPlane("control-plane");
 
 export const {
   masters,

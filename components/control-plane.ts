@@ -1,12 +1,18 @@
-/** The resources of a stack: those of the chain in its order, each waiting for the one before. */
+/** The resources of a stack: those of the chain, each waiting for those that its order names. */
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
+import type { resourceChain } from "../providers/chain.ts";
+import { resourceLabel } from "../providers/lifecycle/change-from-inputs.ts";
+import { waitingOrder } from "../providers/lifecycle/declared-resources.ts";
+import { loadBalancerPool } from "../providers/load-balancer-pool/resource.ts";
 import { withPort } from "../providers/openshift/host/addresses.ts";
 import { addressesOf } from "../providers/openshift/host/roles.ts";
+import type { Settings } from "../providers/settings.ts";
 import { AnsibleInventory } from "./ansible-inventory.ts";
 import { CertificateAuthority } from "./certificate-authority.ts";
 import { ChainResource } from "./chain-resource.ts";
 import { CommandPool } from "./command-pool.ts";
+import { Controllers } from "./controllers.ts";
 import { EtcdMembership } from "./etcd-membership.ts";
 import { EtcdSnapshot } from "./etcd-snapshot.ts";
 import { FlannelNetwork } from "./flannel-network.ts";
@@ -25,6 +31,8 @@ import { StaticPods } from "./static-pods.ts";
 
 export type { ControlPlaneSettings } from "./given-settings.ts";
 
+type ChainType = (typeof resourceChain)[number]["type"];
+type ChainClass<R> = new (settings: Settings, options: pulumi.CustomResourceOptions) => R;
 type Retired = Record<string, { at: string; steps: object[] }>;
 
 /** The masters of an OpenShift 3.11 cluster: one line of configuration fewer retires one. */
@@ -47,13 +55,14 @@ export class ControlPlane extends pulumi.ComponentResource {
   constructor(name: string, given: ControlPlaneSettings = {}, options: pulumi.ComponentResourceOptions = {}) {
     const { settings, read } = stackSettings(given);
     super("openshift:cluster:ControlPlane", name, {}, options);
-    let last: pulumi.Resource | undefined;
-    const next = <R extends pulumi.Resource>(make: (options: pulumi.CustomResourceOptions) => R): R => {
-      const made = make({ parent: this, ...(last === undefined ? {} : { dependsOn: [last] }) });
-      last = made;
-      return made;
+    const providers: pulumi.ProviderResource[] = [];
+    const next = (
+      make: (options: pulumi.CustomResourceOptions) => pulumi.ProviderResource,
+    ): pulumi.ProviderResource => {
+      const created = make({ parent: this, dependsOn: providers.slice(-1) });
+      providers.push(created);
+      return created;
     };
-
     // declared first, and only if needed: the engine looks for the plugin when it meets this provider
     const isCommand = Object.values(settings.loadBalancers).some(({ kind }) => kind === "command");
     const commands = isCommand ? { provider: next((options) => new Provider("command", {}, options)) } : {};
@@ -62,35 +71,51 @@ export class ControlPlane extends pulumi.ComponentResource {
         ? {}
         : { provider: next((options) => new SettingsProvider("settings", read, options)) };
 
-    const chain: ChainResource[] = [];
-    const resource = <R extends ChainResource>(make: (options: pulumi.CustomResourceOptions) => R): R => {
-      const made = next((options) => make({ ...options, ...provider }));
-      chain.push(made);
-      return made;
+    const order = waitingOrder(settings);
+    const made = new Map<string, pulumi.Resource>();
+    const inTurn = <R extends pulumi.Resource>(
+      label: string,
+      make: (options: pulumi.CustomResourceOptions) => R,
+    ): R => {
+      const earlier = (order.get(label) ?? []).flatMap((other) => made.get(other) ?? []);
+      const created = make({ parent: this, dependsOn: earlier.length > 0 ? earlier : providers.slice(-1) });
+      made.set(label, created);
+      return created;
     };
-    const preflight = resource((options) => new Preflight(settings, options));
-    const backup = resource((options) => new MasterBackup(settings, options));
-    const snapshot = resource((options) => new EtcdSnapshot(settings, options));
-    const authority = resource((options) => new CertificateAuthority(settings, options));
+    const chain: ChainResource[] = [];
+    const link = <R extends ChainResource>(label: string, make: (options: pulumi.CustomResourceOptions) => R): R => {
+      const created = inTurn(label, (options) => make({ ...options, ...provider }));
+      chain.push(created);
+      return created;
+    };
+    const resource = <R extends ChainResource>(label: ChainType, Class: ChainClass<R>): R =>
+      link(label, (options) => new Class(settings, options));
+
+    const preflight = resource("Preflight", Preflight);
+    const backup = resource("MasterBackup", MasterBackup);
+    const snapshot = resource("EtcdSnapshot", EtcdSnapshot);
+    const authority = resource("CertificateAuthority", CertificateAuthority);
+    resource("Controllers", Controllers);
     const pools = Object.entries(settings.loadBalancers).map(([balancer, entry]) => {
+      const label = resourceLabel(loadBalancerPool, { loadBalancer: balancer });
       if (entry.kind === "haproxy")
-        return [balancer, resource((options) => new LoadBalancerPool(balancer, settings, options)).pools];
+        return [balancer, link(label, (options) => new LoadBalancerPool(balancer, settings, options)).pools];
       const servers = withPort(addressesOf(settings.masters), entry.apiPort);
       return [
         balancer,
-        next((options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands })).pools,
+        inTurn(label, (options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands })).pools,
       ];
     });
-    resource((options) => new NodeDrain(settings, options));
-    resource((options) => new StaticPods(settings, options));
-    const membership = resource((options) => new EtcdMembership(settings, options));
-    resource((options) => new MasterConfig(settings, options));
-    resource((options) => new FlannelNetwork(settings, options));
-    const service = resource((options) => new ServiceEndpoints(settings, options));
-    resource((options) => new NodeRemoval(settings, options));
-    const { afterwards } = resource((options) => new MasterReturn(settings, options));
-    const inventory = resource((options) => new AnsibleInventory(settings, options));
-    const report = resource((options) => new RetirementReport(settings, options));
+    resource("NodeDrain", NodeDrain);
+    resource("StaticPods", StaticPods);
+    const membership = resource("EtcdMembership", EtcdMembership);
+    resource("MasterConfig", MasterConfig);
+    resource("FlannelNetwork", FlannelNetwork);
+    const service = resource("ServiceEndpoints", ServiceEndpoints);
+    resource("NodeRemoval", NodeRemoval);
+    const { afterwards } = resource("MasterReturn", MasterReturn);
+    const inventory = resource("AnsibleInventory", AnsibleInventory);
+    const report = resource("RetirementReport", RetirementReport);
 
     this.masters = preflight.masters.apply((declared) => Object.keys(declared ?? {}).sort());
     this.backups = backup.backups;

@@ -3,7 +3,7 @@ import type { Settings } from "../providers/settings.ts";
 import { staticPods } from "../providers/static-pods/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
-/** Switches the controllers and the API of a leaving master off. */
+/** Switches the API of a leaving master off. */
 export class StaticPods extends ChainResource {
   /** Host → the manifests that run there. */
   declare readonly manifests: pulumi.Output<Record<string, string[]>>;

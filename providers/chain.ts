@@ -4,6 +4,7 @@ import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { type StepAction, type StepActions, applyEdit, hostOfChange } from "./change/apply-context.ts";
 import { changeToPlan } from "./change/declared-hosts.ts";
 import type { RemovalPlan } from "./change/world.ts";
+import { controllers } from "./controllers/resource.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
@@ -25,6 +26,7 @@ export const resourceChain = [
   masterBackup,
   etcdSnapshot,
   certificateAuthority,
+  controllers,
   loadBalancerPool,
   nodeDrain,
   staticPods,

@@ -49,3 +49,15 @@ export const sortedKeysJson = (value: unknown): string =>
 /** Of an even number of values, the greater of the two in the middle. */
 export const median = (values: readonly number[]): number | undefined =>
   values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
+
+/** The same function, which computes nothing anew for one of the last so many texts that it got. */
+export function withRecentResults<T extends object>(most: number, compute: (text: string) => T): (text: string) => T {
+  const known = new Map<string, T>();
+  return (text) => {
+    const result = known.get(text) ?? compute(text);
+    known.delete(text);
+    known.set(text, result);
+    for (const oldest of [...known.keys()].slice(0, -most)) known.delete(oldest);
+    return result;
+  };
+}

@@ -37,7 +37,8 @@ async function compile() {
     stdio: ["ignore", 2, 2],
   });
   if (status !== 0) return status ?? 1;
-  copyFileSync(new URL("tools/lock.mjs", root), new URL("dist/tools/lock.mjs", root));
+  for (const file of ["tools/lock.mjs", "tools/lazy-closures.cjs"])
+    copyFileSync(new URL(file, root), new URL(`dist/${file}`, root));
   chmodSync(new URL("dist/commands/cli.js", root), 0o755);
   writeFileSync(new URL("dist/licences.md", root), licences());
   return 0;

@@ -101,6 +101,7 @@ function retirementSeconds(
 ): number {
   const parts = declaredResources(change.settings).map(({ kind, inputs }) => ({
     type: kind.type,
+    beside: kind.beside,
     steps: kind.plan(world, change, inputs),
   }));
   return outlineOf({ world, change, before, parts, notes: [], left: [], secondsOf }).seconds;

@@ -23,6 +23,8 @@ export interface BackupPlace {
   readonly part: string;
   /** Folder of this run's scratch files, removed at its end. */
   readonly work: string;
+  /** `<date>-<run>`, which all files of this run have in their names. */
+  readonly stamp: string;
 }
 
 /** The vendor's name for a master's archive has no prefix. */
@@ -35,9 +37,17 @@ export function backupPlace(kind: BackupKind, hostName: string, run: BackupRun, 
   mustMatch("date", run.date, /^\d{8}$/);
   mustMatch("backup directory", run.directory, /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/);
   const folder = `${run.directory.replace(/\/$/, "")}/${hostName}`;
-  const stem = `${prefixOf(kind)}${hostName}-${run.date}-${run.run}`;
+  const stamp = `${run.date}-${run.run}`;
+  const stem = `${prefixOf(kind)}${hostName}-${stamp}`;
   const file = `${stem}.${ending}`;
-  return { folder, file, path: `${folder}/${file}`, part: `${folder}/${file}.part`, work: `${folder}/${stem}.work` };
+  return {
+    folder,
+    file,
+    path: `${folder}/${file}`,
+    part: `${folder}/${file}.part`,
+    work: `${folder}/${stem}.work`,
+    stamp,
+  };
 }
 
 const endingOf = (kind: BackupKind): BackupEnding => (kind === "etcd-snapshot" ? "db" : "tar.gz");

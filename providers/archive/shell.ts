@@ -8,7 +8,7 @@ import { sh } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
 import type { BackupPlace } from "./names.ts";
 
-/** Files of a killed run. We hold the cluster's lock, so no other run is still writing them. */
+/** Files of a killed run. We hold the cluster's lock, so no other run is still writing them; this one may be. */
 const unfinishedFiles = ["work", "part"].map(
   (ending) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${ending}`,
 );
@@ -27,11 +27,13 @@ export function beginShell(place: BackupPlace, scratch: readonly string[] = []):
   return [
     preamble,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}
-clean() { rm -rf -- ${scratch}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }`,
+clean() { rm -rf -- ${scratch}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
+stamp=${place.stamp}`,
     String.raw`mkdir -p -- "$folder" || die "the folder cannot be made"
 [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
 ${atScriptEnd("clean")}
-chmod 700 -- "$folder" && rm -rf -- ${unfinishedFiles.join(" ")} && clean && mkdir -- "$work" || die "$folder cannot be written"
+sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
+chmod 700 -- "$folder" && sweep ${unfinishedFiles.join(" ")} && clean && mkdir -- "$work" || die "$folder cannot be written"
 left() { df -Pk -- "$1" | { read -r _; read -r _ _ _ k _; echo "$k"; }; }
 room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB free, twice the need of $2 KiB is wanted; free some, or name another backup directory"; }`,
   ].join("\n");

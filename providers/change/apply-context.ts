@@ -1,6 +1,7 @@
 /** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
+import type { ChangedFacts } from "../lifecycle/look.ts";
 import type { Session } from "../lifecycle/session.ts";
-import { clusterFacts } from "../openshift/cluster/facts.ts";
+import { clusterFacts, type ClusterFacts } from "../openshift/cluster/facts.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
 import type { FileReplacement } from "../openshift/host/facts.ts";
 import { nodeNames } from "../openshift/host/identity.ts";
@@ -65,6 +66,9 @@ export async function waitForAnswer<T>(
   }
 }
 
+/** Seconds between two cheap questions, where every later step waits for the answer. */
+export const shortPause = 0.25;
+
 /** A kept copy carries the run's name, so that no run overwrites that of another. */
 export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
@@ -76,8 +80,8 @@ export interface StepAction<Name extends keyof Steps> {
    * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
    */
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
-  /** Which cached facts the step outdates: none, those of its host, or (by default) all. */
-  readonly changes?: "nothing" | "host";
+  /** Which cached facts the step outdates; by default all. */
+  readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
   /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
   readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
   /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
@@ -90,9 +94,13 @@ export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
 export const ocAsAdmin = (args: readonly string[]): string =>
   sh`HOME=/proc/self KUBECONFIG=${masterPaths.adminKubeconfig} oc ${args}`;
 
-/** @throws Error when a part of it could not be asked */
-export async function lookAtCluster(context: StepContext, host: string, leaving: readonly string[] = []) {
-  const probe = clusterProbe(leaving, nodeNames(leaving, context.change));
+/** Nodes, endpoints, and the pods of these hosts. @throws Error when a part of it could not be asked */
+export async function lookAtCluster(
+  context: StepContext,
+  host: string,
+  leaving: readonly string[] = [],
+): Promise<Omit<ClusterFacts, "controllers">> {
+  const probe = clusterProbe(leaving, nodeNames(leaving, context.change), false);
   const stdout = await askForOutput(context, host, probe, "asking the cluster", 90);
   const facts = withDeclaredNames(clusterFacts(stdout), context.change);
   if (facts.unknown.length > 0)

@@ -13,6 +13,8 @@ export interface LearntFacts {
   readonly lines: Readonly<Record<string, KnownLines>>;
   /** The cluster as it was seen first. */
   readonly before: ClusterBefore;
+  /** Node → when its kubelet had been heard last, as the cluster told it right after the last API restarted. */
+  readonly heard: Readonly<Record<string, number>>;
   /** Resources that were checked, by their labels. */
   readonly checked: readonly string[];
 }
@@ -22,5 +24,6 @@ export const nothingLearnt: LearntFacts = {
   known: {},
   lines: {},
   before: { pods: {} },
+  heard: {},
   checked: [],
 };

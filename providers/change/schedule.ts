@@ -12,7 +12,7 @@ export interface ScheduleStage {
 
 /**
  * Puts the steps into stages, keeping each host's order. Backups share a stage, and so do steps that go `apart` and
- * those of one wave; every other step is a stage of its own.
+ * those of one wave; one that goes `beside` joins the stage before it; every other step is a stage of its own.
  * @param atOnce the most hosts that go apart at the same time
  */
 export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStage[] {
@@ -20,11 +20,15 @@ export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStag
   for (const step of steps) {
     const apart = step.apart === true;
     const last = stages.at(-1);
-    const chain = last?.chains.find(([first]) => first !== undefined && chainOf(first) === chainOf(step));
+    const chain = step.beside
+      ? undefined
+      : last?.chains.find(([first]) => first !== undefined && chainOf(first) === chainOf(step));
     const isSameWave = step.wave !== undefined && last?.chains[0]?.[0]?.wave?.number === step.wave.number;
     const joins =
       last !== undefined &&
-      (apart ? last.apart : isSameWave || (areBackups(last.chains) && step.do === "backup" && !chain));
+      (apart
+        ? last.apart
+        : step.beside === true || isSameWave || (areBackups(last.chains) && step.do === "backup" && !chain));
     if (!joins) stages.push({ chains: [[step]], atOnce: apart ? atOnce : 1, apart });
     else if (chain) chain.push(step);
     else last.chains.push([step]);

@@ -20,6 +20,8 @@ export interface ShownStep {
   readonly apart?: true;
   /** Its node is drained beside the others of that wave; if it fails, the other nodes are drained all the same. */
   readonly wave?: { readonly number: number; readonly node: string };
+  /** It begins together with the step before it. */
+  readonly beside?: true;
   /** Its line on the page of a plan, where its resource has several. */
   readonly line?: string;
   /** Leaving hosts that it takes out of a file. */

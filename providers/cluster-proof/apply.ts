@@ -8,8 +8,13 @@ import { type ProofFacts, proofFacts, proofProbe } from "./facts.ts";
 import { type ClusterProof, mostProofSeconds } from "./plan.ts";
 import { type Trouble, addAnswer, noProgress, troublesOf } from "./troubles.ts";
 
-/** Seconds between two questions. Kubelets are heard every 10. */
-const secondsBetweenAnswers = 4;
+/** Seconds between two questions: leases are renewed every 2, kubelets are heard every 10. */
+const secondsBetweenAnswers = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
+
+/** Right after the last restart: whoever is heard from now on is proved, and the proof need not wait for it later. */
+export async function noteHeartbeats(context: StepContext, host: string): Promise<void> {
+  context.session.learn({ heard: addAnswer(noProgress, await askForProof(context, host), 0).first });
+}
 
 export async function proveCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterProof> {
   const { learnt, change } = context;
@@ -18,7 +23,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
   );
   const masters = stayingMasters(change);
   const started = Date.now();
-  let [proof, questions] = [noProgress, 0];
+  let [proof, questions] = [{ ...noProgress, first: learnt.heard }, 0];
   const troubles = await waitForAnswer(
     context,
     "the cluster goes on as before",

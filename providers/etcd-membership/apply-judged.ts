@@ -22,12 +22,12 @@ export interface RemovalJudgement {
   readonly reachable: boolean;
 }
 
-/** Looks at everything anew. */
+/** Asks every master and host of etcd anew. */
 export async function judgeRemovalNow(
   { session, change: wanted }: StepContext,
   leaving: string,
 ): Promise<RemovalJudgement> {
-  session.forget();
+  session.forget("members");
   const { world, change } = await session.look(wanted, new Set(), ["survey"]);
   const view = stayingEtcd(world, change);
   const members = view === undefined ? [] : observedMembers(world, change, view.etcd);

@@ -44,11 +44,11 @@ export const etcdMembership = {
   },
   removals: () => [{ from: "the cluster", plan: planMembers }],
   actions: {
-    "move-leader": { apply: moveLeader },
+    "move-leader": { apply: moveLeader, changes: "members" },
     "stop-leader": { apply: stopLeader },
-    "remove-member": { apply: removeMember, unproved: unprovedRemoval },
-    "stop-etcd-service": { apply: stopEtcdService, patience: 60 },
-    "set-aside-data": { apply: setAsideData },
+    "remove-member": { apply: removeMember, unproved: unprovedRemoval, changes: "members" },
+    "stop-etcd-service": { apply: stopEtcdService, patience: 60, changes: "members" },
+    "set-aside-data": { apply: setAsideData, changes: "host" },
     "join-member": { apply: joinMember, patience: 60 },
   },
   facts: (world, change) => {

@@ -53,6 +53,7 @@ export const planSnapshot: Planner = (world, change) => {
     {
       do: "snapshot",
       host: best.host,
+      beside: true,
       v2,
       revision: best.status.revision,
       endpoint,

@@ -13,6 +13,7 @@ import { planSnapshot } from "./plan.ts";
 export const etcdSnapshot = {
   type: "EtcdSnapshot",
   name: "snapshot",
+  beside: "MasterBackup",
   /** `stamp`: another one takes a fresh snapshot. */
   inputs: ({ backup: { stamp } }) => ({ stamp }),
   outputs: ["snapshot", "configs"],

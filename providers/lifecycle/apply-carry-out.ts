@@ -180,7 +180,7 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
       return place === undefined ? work() : context.session.record.step(place, step, work);
     },
     step.host,
-    action.changes,
+    typeof action.changes === "function" ? action.changes(step) : action.changes,
   );
 }
 

@@ -1,5 +1,6 @@
 /** The resources of a stack and their inputs, as the configuration declares them. */
 import { resourceChain } from "../chain.ts";
+import { balancerTurns } from "../load-balancer-pool/turns.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type Settings, haproxiesIn } from "../settings.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -31,14 +32,41 @@ export function declaredResources(settings: Settings): DeclaredResource[] {
   );
 }
 
+/** Each resource's label, in the chain's order → those that it waits for itself; with all load balancers. */
+export function waitingOrder(settings: Settings): Map<string, readonly string[]> {
+  const order = new Map<string, readonly string[]>();
+  // what the last resource waited for, and what the next one has to
+  let [start, ends]: [readonly string[], readonly string[]] = [[], []];
+  for (const kind of resourceChain as readonly ResourceKind[]) {
+    const turns =
+      kind.name === undefined
+        ? balancerTurns(Object.keys(settings.loadBalancers), settings).map((turn) =>
+            turn.map((loadBalancer) => resourceLabel(kind, { loadBalancer })),
+          )
+        : [[kind.type]];
+    if (kind.beside === undefined) [start, ends] = [ends, []];
+    for (const [at, turn] of turns.entries()) for (const label of turn) order.set(label, turns[at - 1] ?? start);
+    ends = [...ends, ...(turns.at(-1) ?? [])];
+  }
+  return order;
+}
+
+/** The labels of all that have to end before this resource begins, in the chain's order. */
+function allBefore(settings: Settings, label: string): string[] {
+  const order = waitingOrder(settings);
+  const earlier = new Set(order.get(label));
+  for (const known of earlier) for (const other of order.get(known) ?? []) earlier.add(other);
+  const labels = declaredResources(settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
+  return labels.filter((other) => earlier.has(other));
+}
+
 /** Set on a lab, a run may do a part of the chain. */
 const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 
 /** @throws Refusal when `--target` or `--exclude` skipped earlier resources, and with them checks or backups */
 export function requireWholeRun(session: Session, label: string): void {
   if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
-  const labels = declaredResources(session.settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
-  const missing = labels.slice(0, labels.indexOf(label)).filter((earlier) => !session.learnt.checked.includes(earlier));
+  const missing = allBefore(session.settings, label).filter((earlier) => !session.learnt.checked.includes(earlier));
   if (missing.length > 0)
     throw new Refusal(
       "run-partial",

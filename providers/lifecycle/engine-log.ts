@@ -52,7 +52,7 @@ export class EngineLog {
   }
 }
 
-const withLabel = (label: string, text: string): string =>
+export const withLabel = (label: string, text: string): string =>
   text
     .split("\n")
     .map((line) => (label === "" ? line : `[${label}] ${line}`))

@@ -57,11 +57,8 @@ const extras: Readonly<
   nodes: () => Promise.resolve({}),
 };
 
-/** Seconds for which facts are reused, as long as this process changes nothing. */
+/** Seconds for which facts are reused, unless a step outdates them. */
 const freshness = 60;
-
-/** Seconds for which one host's answer is reused: resources with different old lists ask it the same. */
-const hostFreshness = 30;
 
 /** Seconds for which a node's facts are reused: there may be hundreds, and only a step there changes them. */
 const nodeFreshness = 600;
@@ -72,15 +69,33 @@ const goneFreshness = 300;
 /** Nodes that are looked at at the same time. */
 const nodesAtOnce = 20;
 
-/** The facts that a step may outdate. */
-export type ChangedFacts = "nothing" | "host" | "everything";
+/**
+ * The facts that a step may outdate: those of its own `host`, of the `cluster` as its API tells them, of all `members`
+ * (masters and hosts of etcd, without load balancers, cluster and inventory), or everything.
+ */
+export type ChangedFacts = "nothing" | "host" | "cluster" | "host and cluster" | "members" | "everything";
 
-/** Stands in place of a host's name for facts that come from several hosts. */
-const severalHosts = "";
+/** Where cached facts come from; `several`: they are made of others, or come from several hosts. */
+interface FactsSource {
+  readonly of: "member" | "other host" | "cluster" | "several";
+  readonly host?: string;
+}
+
+const ofCluster: FactsSource = { of: "cluster" };
+const ofSeveral: FactsSource = { of: "several" };
+/** Extra facts that only the cluster's API tells. */
+const clusterExtras: readonly ExtraFacts[] = ["budgets", "volumes", "room"];
+
+function isOutdatedBy(changes: ChangedFacts, stepHost: string, { of, host }: FactsSource): boolean {
+  if (changes === "nothing") return false;
+  if (changes === "everything" || of === "several") return true;
+  if (of === "cluster") return changes === "cluster" || changes === "host and cluster";
+  return changes === "members" ? of === "member" : changes !== "cluster" && host === stepHost;
+}
 
 export class CachedLooks {
   readonly #session: LookAccess;
-  readonly #seen = new Map<string, { at: number; seen: Promise<object>; of: string }>();
+  readonly #seen = new Map<string, { at: number; seen: Promise<object>; source: FactsSource }>();
   readonly #nodesSeen = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
   /** Hosts that are acknowledged as gone, and did not answer. */
   readonly #gone = new Map<string, { at: number; facts: Unreachable }>();
@@ -93,17 +108,10 @@ export class CachedLooks {
     this.#session = session;
   }
 
-  /** Forgets the facts that are older than so many seconds. */
-  forget(olderThan = 0): void {
-    for (const [key, { at }] of this.#seen) if (Date.now() - at >= olderThan * 1000) this.#seen.delete(key);
-  }
-
-  /** Forgets the facts that a step on this host outdates; called at its start and at its end. */
-  stepped(host: string, changes: ChangedFacts): void {
-    if (changes === "nothing") return;
-    this.#nodesSeen.delete(host);
-    if (changes === "everything") this.forget();
-    else for (const [key, { of }] of this.#seen) if (of === host || of === severalHosts) this.#seen.delete(key);
+  /** Forgets the facts that a step on this host outdates. */
+  forget(changes: ChangedFacts = "everything", host = ""): void {
+    if (changes !== "nothing") this.#nodesSeen.delete(host);
+    for (const [key, { source }] of this.#seen) if (isOutdatedBy(changes, host, source)) this.#seen.delete(key);
   }
 
   /**
@@ -139,7 +147,11 @@ export class CachedLooks {
     const known = withSeenNames(base, change);
     const more = await Promise.all(
       asks.map((extra) =>
-        this.#fresh(`${extra} ${key}`, () => extras[extra](this.#session, base, withLeavingNodes(known))),
+        this.#fresh(
+          `${extra} ${key}`,
+          () => extras[extra](this.#session, base, withLeavingNodes(known)),
+          clusterExtras.includes(extra) ? ofCluster : ofSeveral,
+        ),
       ),
     );
     const world = Object.assign({ ...base }, ...more) as World;
@@ -148,11 +160,11 @@ export class CachedLooks {
   }
 
   /** The cached answer if it is recent enough, else a new one. */
-  #fresh<T extends object>(key: string, ask: () => Promise<T>, within = freshness, of = severalHosts): Promise<T> {
+  #fresh<T extends object>(key: string, ask: () => Promise<T>, source = ofSeveral): Promise<T> {
     const known = this.#seen.get(key);
-    if (known !== undefined && Date.now() - known.at < within * 1000) return known.seen as Promise<T>;
+    if (known !== undefined && Date.now() - known.at < freshness * 1000) return known.seen as Promise<T>;
     const answer = ask();
-    const entry = { at: Date.now(), seen: answer, of };
+    const entry = { at: Date.now(), seen: answer, source };
     this.#seen.set(key, entry);
     // an answer's age counts from its arrival
     void answer.then(
@@ -200,7 +212,7 @@ export class CachedLooks {
   /** Looks at masters, hosts of etcd and leaving nodes. */
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
     return awaitValues(hosts, (address, name) =>
-      this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), hostFreshness, name),
+      this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), { of: "member", host: name }),
     );
   }
 
@@ -223,7 +235,7 @@ export class CachedLooks {
         const script = balancerProbe(balancerProbeOptions(entry, change, api));
         const ask = () =>
           this.#probe(name, entry.address, script, (stdout) => balancerFacts(stdout, entry.config, api));
-        return this.#fresh(`${name} ${script}`, ask, hostFreshness, name);
+        return this.#fresh(`${name} ${script}`, ask, { of: "other host", host: name });
       }),
     );
   }
@@ -270,7 +282,7 @@ export class CachedLooks {
 
   #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
     const { host = thisMachine.name } = this.#session.settings.inventory;
-    return this.#fresh(`inventory ${hostsAsKey(change)}`, () => this.#askInventory(change), hostFreshness, host);
+    return this.#fresh(`inventory ${hostsAsKey(change)}`, () => this.#askInventory(change), { of: "other host", host });
   }
 
   async #askInventory(change: Change): Promise<InventoryFacts | Unreachable> {
@@ -290,7 +302,7 @@ export class CachedLooks {
   }
 
   #cluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    return this.#fresh(`cluster ${hostsAsKey(change)}`, () => this.#askCluster(change), hostFreshness, "the cluster");
+    return this.#fresh(`cluster ${hostsAsKey(change)}`, () => this.#askCluster(change), ofCluster);
   }
 
   /** On the first master that stays and can answer. */

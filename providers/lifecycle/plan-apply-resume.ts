@@ -54,9 +54,6 @@ import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
 import { changeToCheck, plannedChange, rememberedLeaving } from "./who-leaves.ts";
 
-/** Seconds for which an update reuses facts. Each file is compared once more right before it is edited. */
-const secondsJustSeen = 15;
-
 /** Seconds that Preflight waits for what may pass by itself. */
 const secondsToPass = 60;
 
@@ -149,9 +146,11 @@ export class Lifecycle {
   }
 
   /** Looks at the hosts; another machine at a leaving host's address counts as unreachable. */
-  async #look(wanted: Change, asks?: readonly ExtraFacts[]): Promise<{ world: World; change: Change }> {
+  async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.look(wanted, undefined, asks);
+    const { asks = [], asksForNodes = [] } = this.#kind;
+    const all = [...asks, ...(wanted.leavingNodes === undefined ? [] : asksForNodes), ...more];
+    const { world, change } = await session.look(wanted, undefined, all);
     const { known, lines } = session.learnt;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }
@@ -164,14 +163,11 @@ export class Lifecycle {
   ): Promise<{ asked: Change; world: World; change: Change; judgement: Judgement }> {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
-    const asks = [
-      ...(kind.asks ?? []),
-      ...(before === undefined && kind.departures !== undefined ? (["undeclared"] as const) : []),
-    ];
+    const more = before === undefined && kind.departures !== undefined ? (["undeclared"] as const) : [];
     const end = Date.now() + secondsToPass * 1000;
     for (let announced = false; ; announced = true) {
       const wanted = await ask();
-      const { world, change } = await this.#look(wanted, asks);
+      const { world, change } = await this.#look(wanted, more);
       const judgement = this.#judgement(world, change, before, olds);
       const refusals = [...judgement.refusals, ...judgement.passing];
       const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && Date.now() < end;
@@ -230,9 +226,6 @@ export class Lifecycle {
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
-      // the resource before has just looked; everything is asked again if that is long ago or anything was changed
-      // since
-      session.forget(secondsJustSeen);
       const { world, change, judgement } = await this.#judged(() => wanted, olds, news);
       if (judgement.refusals.length > 0)
         throw Refusal.ofAll("change-refused", judgement.refusals, "refused, nothing was touched: ");
@@ -252,7 +245,7 @@ export class Lifecycle {
       };
       const look = async () => {
         session.forget();
-        const now = await this.#look(wanted, kind.asks);
+        const now = await this.#look(wanted);
         return { ...now, due: this.#plan(now.world, now.change, news) };
       };
       for (let left: readonly Step[] | undefined = steps; left !== undefined;) {
@@ -263,7 +256,7 @@ export class Lifecycle {
           ...(left ?? steps.filter((step) => !progress.done.has(step))),
         ];
       }
-      const after = await this.#look(wanted, kind.asks);
+      const after = await this.#look(wanted);
       const undone = kind.always === true ? [] : this.#plan(after.world, after.change, news);
       const failed = undone.filter((step) => step.apart !== true);
       if (failed.length > 0)

@@ -20,6 +20,8 @@ export interface ResourceKind {
   readonly type: string;
   /** The resource's name in a stack; without one, there is a resource for each load balancer. */
   readonly name?: string;
+  /** The type of the resource before it in the chain, if the two run at the same time; the next one waits for both. */
+  readonly beside?: string;
   /** Inputs besides the list of masters, or in its place. */
   inputs?(settings: Settings, name: string): Inputs;
   /** What it gives back besides its inputs and `record`, the steps done for each host that left. */
@@ -32,6 +34,8 @@ export interface ResourceKind {
   readonly retiresNodes?: "while the Node is there" | "until done";
   /** What it has to look at besides. */
   readonly asks?: readonly ExtraFacts[];
+  /** What it has to look at besides when nodes leave. */
+  readonly asksForNodes?: readonly ExtraFacts[];
   /** What is still to be done; pure. */
   plan(world: World, change: Change, inputs: Inputs): Step[];
   /** Its line on the page of a plan: all steps of its type in a few words. */

@@ -27,7 +27,8 @@ import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
 import type { Refusal } from "../text/refusal.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
-import { EngineLog } from "./engine-log.ts";
+import { waitingOrder } from "./declared-resources.ts";
+import { EngineLog, withLabel } from "./engine-log.ts";
 import { usualSeconds } from "./usual-seconds.ts";
 
 /** A resource's steps, and whether they will be done. */
@@ -43,7 +44,7 @@ export class RunPages {
   previews = false;
   readonly #archive: string;
   readonly #parts: ShownPart[] = [];
-  readonly #details: string[] = [];
+  readonly #details: { label: string; text: string }[] = [];
   readonly #drift: string[] = [];
   readonly #notes = new Set<string>();
   readonly #left = new Set<string>();
@@ -53,8 +54,8 @@ export class RunPages {
   readonly #reports: RetirementRecord[] = [];
   readonly #troubles: string[] = [];
   #since = 0;
-  /** The step in hand. */
-  #now: { readonly step: Step; readonly since: number } | undefined;
+  /** The steps in hand → `Date.now()` at their start. */
+  readonly #inHand = new Map<Step, number>();
 
   /** @param archive folder of the backups on this machine */
   constructor(archive: string) {
@@ -77,12 +78,12 @@ export class RunPages {
 
   /** @param due will the steps be done? A resource that takes backups may find that out later */
   planned(
-    { type, brief }: Pick<PlannedPart, "type" | "brief">,
+    { type, beside, brief }: Pick<PlannedPart, "type" | "beside" | "brief">,
     label: string,
     steps: readonly Step[],
     due: boolean,
   ): void {
-    this.#parts.push({ type, label, steps, due, open: [], ...(brief === undefined ? {} : { brief }) });
+    this.#parts.push({ type, beside, label, steps, due, open: [], ...(brief === undefined ? {} : { brief }) });
   }
 
   /** Marks a resource as due although its inputs are the same: it has pending steps. */
@@ -97,7 +98,7 @@ export class RunPages {
   /** A detail for `--diff`: a preview shows it in front of the plan, any other run at once. */
   detail(label: string, text: string): void {
     if (!this.log.hasEngine || (this.log.command.diff && !this.previews)) this.log.now(undefined, label, text);
-    else if (this.log.command.diff) this.#details.push(...text.split("\n").map((line) => `[${label}] ${line}`));
+    else if (this.log.command.diff) this.#details.push({ label, text });
   }
 
   /** Something changed since the last `up`: `pulumi refresh` tells it, a plan has it among its steps. */
@@ -114,7 +115,11 @@ export class RunPages {
   /** Called after the last resource of a preview. @returns a refusal if the plan is not the approved one */
   async showPlan(world: World, change: Change, before: HostAddresses | undefined): Promise<Refusal | undefined> {
     if (!this.log.hasEngine) return undefined;
-    const parts = this.#parts.filter(({ due }) => due);
+    // resources that run at the same time are checked in any order
+    const labels = [...waitingOrder(change.settings).keys()];
+    const inOrder = <T extends { readonly label: string }>(some: readonly T[]): T[] =>
+      some.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
+    const parts = inOrder(this.#parts).filter(({ due }) => due);
     const plan: Plan = {
       world,
       change,
@@ -133,7 +138,8 @@ export class RunPages {
     if (refusal !== undefined) return refusal;
     const more = this.log.command.diff ? [] : ["every file and command: --diff"];
     const page = planPage(plan, [`plan ${name}`, ...more].join(" · "));
-    await this.log.page([...this.#details, ...(this.#details.length === 0 ? [] : [""]), page].join("\n"));
+    const details = inOrder(this.#details).map(({ label, text }) => withLabel(label, text));
+    await this.log.page([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
     return undefined;
   }
 
@@ -141,21 +147,25 @@ export class RunPages {
     this.#since ||= Date.now();
   }
   begins(step: Step): void {
-    this.#now = { step, since: Date.now() };
+    this.#inHand.set(step, Date.now());
   }
 
-  /** Ctrl-C: says at once what is finished first. */
+  /** Ctrl-C: says at once what is finished first; of several steps in hand, the one that takes longest. */
   async interrupted(): Promise<void> {
-    const now = this.#now;
-    if (now === undefined) return;
-    const { step, since } = now;
-    const left = (await usualSeconds(this.#archive))(step) - (Date.now() - since) / 1000;
+    const inHand = [...this.#inHand];
+    const secondsOf = await usualSeconds(this.#archive);
+    const [longest] = inHand
+      .map(([step, since]) => ({ step, left: secondsOf(step) - (Date.now() - since) / 1000 }))
+      .toSorted((a, b) => b.left - a.left);
+    if (longest === undefined) return;
+    const { step, left } = longest;
     const time = left > 1 ? `, about ${roundDuration(left)} more` : "";
     await this.log.page(
       `interrupted. First the step in hand ends: ${stepLabel(step)}${time}. No other is begun; \`pulumi up\` goes on from there.`,
     );
   }
   done(label: string, step: Step): void {
+    this.#inHand.delete(step);
     this.#done.push({ label, step });
   }
   leftBehind(host: string, why: string): void {

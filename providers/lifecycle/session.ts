@@ -12,6 +12,7 @@ import type { MasterFacts } from "../openshift/master/facts.ts";
 import { armFaults } from "../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { type Lock, lockAll } from "../remote/lock/take-lock.ts";
+import { currentMoment, elapsedSince } from "../remote/machine/clock.ts";
 import { engineAnswers, requireEngine } from "../remote/machine/engine.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { withTiming } from "../remote/machine/timings.ts";
@@ -42,6 +43,7 @@ export class Session {
   /** Names this run in file names, locks and messages. */
   readonly run = `${new Date().toISOString().slice(11, 19).replaceAll(":", "")}-${randomBytes(3).toString("hex")}`;
   readonly date = new Date().toISOString().slice(0, 10).replaceAll("-", "");
+  readonly #made = currentMoment();
   #learnt = nothingLearnt;
   readonly #looks = new CachedLooks(this);
   #lock: Promise<Lock> | undefined;
@@ -78,8 +80,8 @@ export class Session {
   }
 
   /** @see CachedLooks.forget */
-  forget(olderThan = 0): void {
-    this.#looks.forget(olderThan);
+  forget(changes?: ChangedFacts): void {
+    this.#looks.forget(changes);
   }
 
   /** @see CachedLooks.at */
@@ -120,8 +122,8 @@ export class Session {
       this.run,
     ).then((lock) => {
       this.connections.guardBy((decided) => lock.guard(decided));
-      // another run may have changed the hosts before we had the lock
-      this.forget();
+      // another run may have changed the hosts since we looked at them
+      if (lock.freeFor <= elapsedSince(this.#made) / 1000 + 2) this.forget();
       return lock;
     });
     const lock = await this.#lock.catch((error: unknown) => {
@@ -142,12 +144,13 @@ export class Session {
   /** Runs a step on a host, and forgets the facts that it outdates. An orphaned provider never ends within it. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
     this.#steps += 1;
-    this.#looks.stepped(host, changes);
+    // a step that says what it changes says too when it needs fresh facts
+    if (changes === "everything") this.#looks.forget(changes, host);
     try {
       return await work();
     } finally {
       this.#steps -= 1;
-      this.#looks.stepped(host, changes);
+      this.#looks.forget(changes, host);
     }
   }
 

@@ -23,6 +23,8 @@ export const expectServers = (what: ExpectedServer["be"], servers: readonly Pool
 interface DroppedServers {
   readonly gone: readonly PoolServer[];
   readonly drained: readonly PoolServer[];
+  /** Called as soon as haproxy sends them nobody, while it still checks the others. */
+  readonly loaded?: () => void;
 }
 
 /** Edits, loads and proves; on failure it restores the old files, and reports how both went. */
@@ -42,7 +44,10 @@ export async function editLoadProve(
       await editCheckedFile(context, name, facts, edit);
       done.push(edit);
     }
-    await loadAndProve(context, name, facts, wanted, "load");
+    const isEarly = leaving.loaded !== undefined && facts.stats !== undefined;
+    await loadAndProve(context, name, facts, isEarly ? wanted.filter(({ be }) => be !== "up") : wanted, "load");
+    leaving.loaded?.();
+    if (isEarly) await loadAndProve(context, name, facts, wanted, "look");
   } catch (error) {
     if (done.length === 0) {
       await undrainServers(context, name, facts, leaving.drained);

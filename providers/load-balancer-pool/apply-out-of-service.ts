@@ -12,52 +12,65 @@ import {
   switchableLines,
 } from "../openshift/haproxy/switch.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { runConcurrently } from "../remote/machine/concurrently.ts";
+import { runConcurrently, withWorkBeside } from "../remote/machine/concurrently.ts";
 import { messageOf } from "../text/refusal.ts";
 import { drainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers, loadAndProve } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp, lookAtBalancer } from "./look.ts";
+import { balancerTurns } from "./turns.ts";
 
-/** Takes a master out of all haproxies: one by one where that needs a reload, then all drain at the same time. */
+/**
+ * Takes a master out of all haproxies, and waits for its sessions in all at the same time. Reloads go in turns.
+ * @param meanwhile what else has to succeed, or the master is put back
+ */
 export async function takeOutOfPools(
   context: StepContext,
   names: readonly string[],
   node: HostIdentity,
+  meanwhile: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const touched: string[] = [];
-  const drains: (() => Promise<void>)[] = [];
   try {
-    for (const { name, facts } of await lookAtBalancers(context, names)) {
-      const identity = identityAtBalancer(facts, node.name, context.change);
-      const lone = acknowledgedSections(facts, identity, context.change);
-      const lines = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
-      if (lines.length === 0) continue;
-      const others = await awaitOthersUp(context, name, facts, lines);
-      const peers = peersOf(lines, identity);
-      if (canSetState(facts)) {
-        const then = lines.map((line) => runtimeCommand(facts, line, "maint"));
-        drains.push(() => {
+    await withWorkBeside(async (begin) => {
+      begin(meanwhile);
+      const reloads = new Map<string, () => Promise<void>>();
+      for (const { name, facts } of await lookAtBalancers(context, names)) {
+        const identity = identityAtBalancer(facts, node.name, context.change);
+        const lone = acknowledgedSections(facts, identity, context.change);
+        const lines = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
+        if (lines.length === 0) continue;
+        const others = await awaitOthersUp(context, name, facts, lines);
+        const peers = peersOf(lines, identity);
+        if (canSetState(facts)) {
+          await permitChange(context);
           touched.push(name);
-          return drainServers(context, name, facts, { servers: lines, peers, then });
+          const then = lines.map((line) => runtimeCommand(facts, line, "maint"));
+          begin(() => drainServers(context, name, facts, { servers: lines, peers, then }));
+          continue;
+        }
+        const edits = serviceEdits(name, facts, identity, true, lone);
+        const wanted = [...expectServers("out", lines), ...expectServers("up", others)];
+        const loaded = () => begin(() => drainServers(context, name, facts, { servers: [], peers, then: [] }));
+        reloads.set(name, async () => {
+          if (edits.length === 0) loaded();
+          else await editLoadProve(context, name, facts, edits, wanted, { gone: [], drained: [], loaded });
+          touched.push(name);
         });
-        continue;
       }
-      const edits = serviceEdits(name, facts, identity, true, lone);
-      await permitChange(context);
-      if (edits.length > 0)
-        await editLoadProve(context, name, facts, edits, [
-          ...expectServers("out", lines),
-          ...expectServers("up", others),
-        ]);
-      touched.push(name);
-      drains.push(() => drainServers(context, name, facts, { servers: [], peers, then: [] }));
-    }
-    await permitChange(context);
-    await runConcurrently(drains, drains.length, (drain) => drain());
+      await reloadInTurns(context, reloads);
+    });
   } catch (error) {
     // the API will not restart, so the master goes back into service
     for (const name of touched) await tryPutBack(context, name, node);
     throw error;
+  }
+}
+
+/** @param reloads load balancer → what is done there */
+async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
+  for (const turn of balancerTurns([...reloads.keys()], context.change.settings)) {
+    await permitChange(context);
+    await runConcurrently(turn, turn.length, async (name) => reloads.get(name)?.());
   }
 }
 
@@ -77,24 +90,23 @@ export async function putBackInPools(context: StepContext, name: string, node: H
   await returnToPools(context, name, await lookAtBalancer(context, name), node);
 }
 
-/** Puts a master back into all haproxies: one by one where that needs a reload, the others meanwhile. */
+/** Puts a master back into all haproxies: in turns where that needs a reload, the others meanwhile. */
 export async function putBackInAllPools(
   context: StepContext,
   names: readonly string[],
   node: HostIdentity,
 ): Promise<void> {
-  const balancers = (await lookAtBalancers(context, names)).map(({ name, facts }) => {
-    const edits = serviceEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
-    return {
-      reloads: edits.length > 0 || !canSetState(facts),
-      comesIn: () => returnToPools(context, name, facts, node),
-    };
-  });
+  const balancers = await lookAtBalancers(context, names);
   await permitChange(context);
-  const reloading = balancers.filter(({ reloads }) => reloads);
-  const chains = [reloading, ...balancers.filter(({ reloads }) => !reloads).map((balancer) => [balancer])];
-  await runConcurrently(chains, chains.length, async (chain) => {
-    for (const { comesIn } of chain) await comesIn();
+  await withWorkBeside(async (begin) => {
+    const reloads = new Map<string, () => Promise<void>>();
+    for (const { name, facts } of balancers) {
+      const edits = serviceEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
+      const comesIn = () => returnToPools(context, name, facts, node);
+      if (edits.length > 0 || !canSetState(facts)) reloads.set(name, comesIn);
+      else begin(comesIn);
+    }
+    await reloadInTurns(context, reloads);
   });
 }
 

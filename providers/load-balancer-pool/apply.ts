@@ -1,20 +1,25 @@
 /** Takes the leaving hosts out of the pools of one haproxy. */
 import type { StepContext } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import { withWorkBeside } from "../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers } from "./apply-edit-and-reload.ts";
-import { awaitOthersUp } from "./look.ts";
+import { awaitOthersUp, lookAtBalancer } from "./look.ts";
 
 /** Drops servers: drains them where that is possible, then edits, loads and proves, or puts everything back. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
-  await awaitOthersUp(context, name, on, step.gone);
-  if (drain.length > 0)
-    await drainServers(context, name, on, { servers: drain, peers, then: [] }).catch(async (error: unknown) => {
-      await undrainServers(context, name, on, drain);
-      throw error;
+  // the plan's statistics may be a minute old
+  await awaitOthersUp(context, name, on.stats === undefined ? on : await lookAtBalancer(context, name), step.gone);
+  if (drain.length === 0)
+    return withWorkBeside((begin) => {
+      const loaded = () => begin(() => drainServers(context, name, on, { servers: [], peers, then: [] }));
+      return editLoadProve(context, name, on, edits, wanted, { gone: step.gone, drained: [], loaded });
     });
-  await editLoadProve(context, name, on, edits, wanted, { gone: step.gone, drained: drain });
-  if (drain.length === 0) await drainServers(context, name, on, { servers: [], peers, then: [] });
+  await drainServers(context, name, on, { servers: drain, peers, then: [] }).catch(async (error: unknown) => {
+    await undrainServers(context, name, on, drain);
+    throw error;
+  });
+  return editLoadProve(context, name, on, edits, wanted, { gone: step.gone, drained: drain });
 }

@@ -23,6 +23,7 @@ const knownLinesIn = (inputs: Inputs): KnownLines => (inputs["lines"] ?? {}) as 
 
 export const loadBalancerPool = {
   type: "LoadBalancerPool",
+  beside: "Controllers",
   /** `servers`: host name → `address:port` of its API. */
   inputs: ({ masters, loadBalancers }, loadBalancer) => {
     const entry = loadBalancers[loadBalancer];

@@ -1,6 +1,14 @@
 /** The APIs of masters that stay are restarted, one master at a time, out of the load balancers meanwhile. */
-import { type StepContext, askForOutput, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import {
+  askForOutput,
+  hostOfChange,
+  permitChange,
+  shortPause,
+  type StepContext,
+  waitForAnswer,
+} from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import { noteHeartbeats } from "../cluster-proof/apply.ts";
 import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-out-of-service.ts";
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import { leasesProbe } from "../openshift/cluster/probe.ts";
@@ -10,6 +18,7 @@ import type { HostIdentity } from "../openshift/host/identity.ts";
 import { apiPortShell } from "../openshift/host/probe.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
 import { redact } from "../remote/host/errors.ts";
+import { withWorkBeside } from "../remote/machine/concurrently.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { quote } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -32,12 +41,14 @@ for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "
 /** Restarts the API of one staying master, which is out of every load balancer meanwhile. */
 export async function restartMaster(context: StepContext, step: Step<"restart-master">): Promise<void> {
   await awaitOtherMasters(context, step.node);
-  await controllersAreLed(context, step.host);
-  await takeOutOfPools(context, step.balancers, step.node);
+  await takeOutOfPools(context, step.balancers, step.node, () => controllersAreLed(context, step.host));
   await permitChange(context);
   await withdrawEndpoint(context, step.host);
   await restartApi(context, step.host, step.port);
-  await putBackInAllPools(context, step.balancers, step.node);
+  await withWorkBeside(async (begin) => {
+    if (step.isLast) begin(() => noteHeartbeats(context, step.host));
+    await putBackInAllPools(context, step.balancers, step.node);
+  });
 }
 
 /** Never two APIs away: those of all other staying masters must be ready before this one restarts. */
@@ -79,17 +90,26 @@ async function restartApi(context: StepContext, name: string, port: number): Pro
   const hangs = `master-restart gave up waiting for its container: end that by hand (crictl or docker), and run this again`;
   const why = code === timeoutExitCode ? hangs : stderr.trim();
   const saidLast = lastWords(context, name, port, restartSeconds);
-  const readiness = await waitForAnswer(context, `${name}: api ready again`, restartSeconds, async () => {
-    const pid = await listeningProcess(context, name, port);
-    if (pid === before && pid !== "") return { seen: joinClauses(`still the old process on port ${port}`, why) };
-    if (pid === "") {
-      const words = await saidLast();
-      const quoted = words === "" ? "" : `its API said last: ${words}`;
-      return { seen: joinClauses(`nothing listens on port ${port}`, why, quoted) };
-    }
-    const answer = await askReadiness(context, name, port);
-    return answer.ready ? { done: answer.seen } : { seen: answer.seen };
-  });
+  // who listens is asked until a new process answers: it costs a host that is starting its API more than readiness
+  let [pid, isAnswering] = ["", false];
+  const readiness = await waitForAnswer(
+    context,
+    `${name}: api ready again`,
+    restartSeconds,
+    async () => {
+      if (!isAnswering) pid = await listeningProcess(context, name, port);
+      if (pid === before && pid !== "") return { seen: joinClauses(`still the old process on port ${port}`, why) };
+      if (pid === "") {
+        const words = await saidLast();
+        const quoted = words === "" ? "" : `its API said last: ${words}`;
+        return { seen: joinClauses(`nothing listens on port ${port}`, why, quoted) };
+      }
+      const answer = await askReadiness(context, name, port);
+      isAnswering = !answer.seen.endsWith("000");
+      return answer.ready ? { done: answer.seen } : { seen: answer.seen };
+    },
+    (pauses) => (pauses < 120 ? shortPause : 1),
+  );
   context.say(`${name}: api ready (${readiness})`);
 }
 

@@ -29,7 +29,10 @@ export async function startNodeService(
 }
 
 /** Waits until the port is listened on, and an API until it is ready too. */
-export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
+export async function enableManifest(
+  context: StepContext,
+  step: Pick<Step<"enable-manifest">, "host" | "manifest" | "port">,
+): Promise<void> {
   const { host, manifest, port } = step;
   const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;

@@ -12,7 +12,7 @@ import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.
 import { masterPaths } from "../openshift/host/paths.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
-import { disableManifestSteps } from "../static-pods/plan.ts";
+import { controllersPod, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import type { ArchivedCredentials } from "./facts.ts";
 import { configOfToday, envOfToday, flannelOfToday } from "./lists.ts";
@@ -82,7 +82,9 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
     ...onLine("switch on", [
       ...(isOff("apiserver.yaml") || !facts.readiness.ready ? [manifestStep(name, "apiserver.yaml", port)] : []),
-      ...(isOff("controller.yaml") || !isLed ? [manifestStep(name, "controller.yaml", 8444)] : []),
+      ...(isOff(controllersPod.manifest) || !isLed
+        ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
+        : []),
     ]),
     ...onLine("node", [nodeStep(name, master, world, change)]),
   ];
@@ -104,7 +106,7 @@ function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Ch
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => flannelOfToday(text, lists));
   // a master that was retired while it was dead has started with its old lists
   const off = [
-    ...disableManifestSteps(facts, name, "controller.yaml", 8444, false),
+    ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, "apiserver.yaml", facts.apiPort, false),
   ];
   return [

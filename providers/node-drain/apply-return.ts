@@ -1,9 +1,12 @@
-/** After a blocked drain, puts the leaving masters back into service: schedulable, and in their pools. */
+/** After a blocked drain, puts the leaving masters back into service: schedulable, in their pools, controllers on. */
 import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
+import { enableManifest } from "../master-return/apply.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
 import { asMasters, stayingMasters } from "../openshift/host/roles.ts";
+import { controllersPod } from "../static-pods/plan.ts";
 import { messageOf } from "../text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
 import { type ReturningHosts, planBalancerReturn } from "./plan.ts";
@@ -25,6 +28,7 @@ export async function returnToService(context: StepContext, node: string, back: 
     outcomes.push(
       ...(kind === "command" ? [commandOutcome(balancer, names)] : await returnToBalancer(context, balancer, back)),
     );
+  for (const name of names) outcomes.push(await switchControllersOn(context, name));
   const who = names.join(", ");
   const first = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
   return [
@@ -64,6 +68,17 @@ async function returnToBalancer(
   } catch (error) {
     const says = `${balancer}: NOT put back: ${messageOf(error)}\nLook at it: ${names.join(", ")} may be out of its pools.`;
     return [{ done: false, says }];
+  }
+}
+
+async function switchControllersOn(context: StepContext, host: string): Promise<ReturnOutcome> {
+  try {
+    await permitChange(context);
+    await enableManifest(context, { host, ...controllersPod });
+    return { done: true, says: `${host} runs its controllers again.` };
+  } catch (error) {
+    const by = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
+    return { done: false, says: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${by}.` };
   }
 }
 

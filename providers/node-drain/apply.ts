@@ -145,11 +145,9 @@ async function lookAtPodsLeft(
   context: StepContext,
   { host, node }: DrainStep,
 ): Promise<{ pods: readonly PodFacts[]; budgets: BudgetFacts | Unknown }> {
-  const [cluster, budgets] = await Promise.all([
-    lookAtCluster(context, host, [node]),
-    askForBudgets(hostOfChange(context, host), [node], context.change),
-  ]);
-  return { pods: (cluster.pods[node] ?? []).filter(isEvictable), budgets };
+  const pods = ((await lookAtCluster(context, host, [node])).pods[node] ?? []).filter(isEvictable);
+  if (pods.length === 0) return { pods, budgets: { unknown: "no pod is left" } };
+  return { pods, budgets: await askForBudgets(hostOfChange(context, host), [node], context.change) };
 }
 
 async function blockedDrainInWords(
@@ -188,7 +186,7 @@ async function describeWayBack({ session, change }: StepContext, node: string): 
     "put its line back into openshift-masters:masters and run `pulumi up`",
   ];
   return [
-    `${node} stays ${stays === "" ? "in service" : stays}, as openshift-masters:drain.blocked (leave) says.`,
+    `${node} stays ${stays === "" ? "in service" : stays}, as openshift-masters:drain.blocked (leave) says; its controllers stay off.`,
     `To go on: remove what blocks and run \`pulumi up\` again. To keep ${node}: ${back.join("; then ")}.`,
   ];
 }

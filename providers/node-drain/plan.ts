@@ -13,6 +13,7 @@ import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
 import { addressesOf, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { finishedPodsInTheWay, isEvictable } from "./drain-rehearsal.ts";
@@ -112,7 +113,9 @@ function planDrainStep(
       ...commands,
       `# if it is blocked after ${timeout} s, nothing that comes later is done, etcd is not touched, and`,
       ...(back === undefined
-        ? [`#   ${node} stays unschedulable and out of the pools (openshift-masters:drain.blocked is leave)`]
+        ? [
+            `#   ${node} stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)`,
+          ]
         : returnInWords(world, change, node, back)),
     ],
   };
@@ -139,6 +142,7 @@ function returnInWords(
         return `#   ${balancer}: put ${lines.join(", ")} of ${name} back where it stood; ${checkCommand(facts)}; ${sh`systemctl ${load} ${entry.service}`}; prove it UP`;
       });
     }),
+    ...names.map((name) => `#   ${name}: ${controllersPod.manifest} back from disabled/`),
   ];
 }
 

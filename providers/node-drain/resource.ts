@@ -1,7 +1,7 @@
 /**
  * Leaving masters and nodes are made unschedulable and drained (budgets honoured). A master's drain that is blocked
  * stops the chain and says what blocks; then, as configured, everything is left as it is, or the Node is made
- * schedulable and the server lines are put back, proved UP. A node's stops it once the other nodes are drained. Routers
+ * schedulable, the server lines are put back, proved UP, and the controllers are switched on. A node's stops it once the other nodes are drained. Routers
  * and the registry are scaled to the hosts that are left. delete forgets.
  */
 import { isLeavingNode } from "../change/nodes.ts";
@@ -24,13 +24,14 @@ export const nodeDrain = {
   name: "drain",
   list: "masters",
   retiresNodes: "while the Node is there",
-  asks: ["budgets", "room"],
+  asks: ["budgets"],
+  asksForNodes: ["room"],
   plan: planDrain,
   brief: drainInBrief,
   actions: {
-    cordon: { apply: cordonNode },
-    "delete-finished": { apply: deleteFinishedPods },
-    drain: { apply: drainNode },
+    cordon: { apply: cordonNode, changes: "cluster" },
+    "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
+    drain: { apply: drainNode, changes: "cluster" },
     "drain-node": { apply: drainLeavingNode },
     scale: { apply: scaleWorkload },
   },

@@ -24,8 +24,8 @@ export async function deleteNode(context: StepContext, step: Step<"delete-node">
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
   await hostOfChange(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
-  // the resource's closing look sees it once more
-  await waitSeconds(2);
+  // a kubelet that nobody could stop gets the time to register again; the resource's closing look sees it once more
+  if (step.unstopped === true) await waitSeconds(2);
   if ((await lookAtCluster(context, step.host)).nodes.some((node) => node.name === step.node))
     throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);
 }

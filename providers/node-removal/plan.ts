@@ -11,7 +11,8 @@ import { sh } from "../text/quote.ts";
 declare module "../change/step.ts" {
   interface Steps {
     "stop-node-service": { readonly unit: string };
-    "delete-node": { readonly node: string };
+    /** `unstopped`: no step has proved its node service off. */
+    "delete-node": { readonly node: string; readonly unstopped?: true };
   }
 }
 
@@ -30,7 +31,17 @@ export const planNodeRemoval: Planner = (world, change) =>
     const host = stayingMasters(change)[0] ?? "";
     const commands = [sh`oc delete node ${name}`];
     return there
-      ? [...services, { do: "delete-node", host, node, title: `delete the Node ${name}`, commands }]
+      ? [
+          ...services,
+          {
+            do: "delete-node",
+            host,
+            node,
+            title: `delete the Node ${name}`,
+            commands,
+            ...(facts?.nodeService === undefined && { unstopped: true }),
+          },
+        ]
       : services;
   });
 

@@ -22,7 +22,7 @@ export const nodeRemoval = {
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {
-    "stop-node-service": { apply: (context, { host, unit }) => disableService(context, host, unit) },
-    "delete-node": { apply: deleteNode },
+    "stop-node-service": { apply: (context, { host, unit }) => disableService(context, host, unit), changes: "host" },
+    "delete-node": { apply: deleteNode, changes: "cluster" },
   },
 } satisfies ResourceKind;

@@ -20,6 +20,8 @@ export interface PartBrief {
 export interface PlannedPart {
   /** The resource's type; those of one type share a line. */
   readonly type: string;
+  /** The type that runs at the same time. */
+  readonly beside?: string | undefined;
   readonly steps: readonly Step[];
   /** What is due besides, in words: a host that was left behind, and that nobody could ask since. */
   readonly open?: readonly string[];
@@ -74,7 +76,7 @@ export function outlineOf(plan: Plan): Outline {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
     standing: standingAfter(world, change, leaving),
     parts,
-    seconds: sumOf(parts, ({ seconds }) => seconds),
+    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsSideBySide(plan),
     restoreFrom: last < 0 ? undefined : last + 1,
     goingBack: howToGoBack(plan, leaving),
     accepted:
@@ -172,7 +174,7 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
       what: "go on",
       on: first,
     };
-    const seconds = sumOf(some, (part) => secondsForSteps(part.steps, change, secondsOf));
+    const seconds = secondsForParts(some, { change, secondsOf });
     return { brief, steps, open, seconds };
   });
 }
@@ -182,6 +184,28 @@ function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[]
   const [part] = parts;
   if (part?.steps[0]?.line === undefined) return [parts];
   return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
+}
+
+/** Of one type, which has several parts only for load balancers: the first goes alone, the others together. */
+function secondsForParts(
+  parts: readonly PlannedPart[],
+  { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
+): number {
+  const [first = 0, ...others] = parts.map(({ steps }) => secondsForSteps(steps, change, secondsOf));
+  return first + Math.max(0, ...others);
+}
+
+/** The time that resources share, since they run beside each other. */
+function secondsSideBySide(plan: Plan): number {
+  const secondsOfType = (wanted: string): number =>
+    secondsForParts(
+      plan.parts.filter(({ type }) => type === wanted),
+      plan,
+    );
+  const pairs = new Map(
+    plan.parts.flatMap(({ type, beside }) => (beside === undefined ? [] : [[type, beside] as const])),
+  );
+  return sumOf([...pairs], (types) => Math.min(...types.map(secondsOfType)));
 }
 
 /** What runs beside each other takes as long as the longest. */

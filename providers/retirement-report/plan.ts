@@ -30,7 +30,7 @@ declare module "../change/step.ts" {
 /** Credentials are destroyed before the report, so that it lists what is left. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
-  return Object.keys(withRole(change.leaves, "master", "etcd", "node")).flatMap((host): Step[] => {
+  return Object.keys(withRole(change.leaves, "master", "etcd", "node")).flatMap((host, at): Step[] => {
     const facts = world.hosts[host];
     const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
     const as = retiredAs(host, change);
@@ -46,7 +46,7 @@ export const planReport: Planner = (world, change) => {
         findings: all.filter(({ leaving }) => leaving === host),
         notSwept: unsearchedPlaces(world),
         gone,
-        ...(destroys && { destroyed: true }),
+        ...(destroys ? { destroyed: true } : at === 0 && { beside: true }),
         ...(as !== "master" && { as }),
         title:
           as === "staying master"

@@ -20,7 +20,7 @@ export const serviceEndpoints = {
     on: `the kubernetes service names ${countedNoun(Object.keys(withRole(stays, "master")).length, "master")}`,
   }),
   removals: () => [{ from: "the cluster", plan: planEndpoints }],
-  actions: { "await-endpoints": { apply: awaitEndpoints } },
+  actions: { "await-endpoints": { apply: awaitEndpoints, changes: "cluster" } },
   facts: (world) => {
     if (!isReachable(world.cluster) || world.cluster.unknown.length > 0) return {};
     const { addresses, ports } = world.cluster.endpoints;

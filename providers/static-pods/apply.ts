@@ -1,10 +1,10 @@
 /** Static pods go off: the manifest is moved away. */
-import { type StepContext, askForOutput, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
+import { askForOutput, hostOfChange, shortPause, type StepContext, waitForAnswer } from "../change/apply-context.ts";
 import { withDeclaredNames } from "../change/host-names.ts";
 import type { Step } from "../change/step.ts";
 import { clusterFacts } from "../openshift/cluster/facts.ts";
 import { type Leases, leaseHolders } from "../openshift/cluster/leases.ts";
-import { clusterProbe } from "../openshift/cluster/probe.ts";
+import { leasesProbe } from "../openshift/cluster/probe.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";
@@ -33,11 +33,17 @@ export async function disableManifest(
 
 export async function waitUntilClosed(context: StepContext, name: string, port: number): Promise<void> {
   const host = hostOfChange(context, name);
-  await waitForAnswer(context, `${name}: port ${port} closed`, 120, async () => {
-    const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
-    const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
-    return stdout.trim() === "" ? { done: true } : { seen: "still listening" };
-  });
+  await waitForAnswer(
+    context,
+    `${name}: port ${port} closed`,
+    120,
+    async () => {
+      const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
+      const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
+      return stdout.trim() === "" ? { done: true } : { seen: "still listening" };
+    },
+    shortPause,
+  );
 }
 
 /** Controllers and API off on the leaving host; with `lease`, until other masters hold the controllers' leases. */
@@ -56,13 +62,14 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
       const leader = leavingLeader(leases, context.change);
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
-    2,
+    // a lease that is not given up runs out after 15 s
+    (pauses) => (pauses < 4 ? 3 : 0.5),
   );
   context.say(`the controllers' lease is with ${holders.join(" and ")}`);
 }
 
 async function lookAtLeases(context: StepContext): Promise<Leases> {
   const [first = ""] = stayingMasters(context.change);
-  const stdout = await askForOutput(context, first, clusterProbe([]), "asking who holds the controllers' leases", 60);
+  const stdout = await askForOutput(context, first, leasesProbe(), "asking who holds the controllers' leases", 60);
   return withDeclaredNames(clusterFacts(stdout), context.change).controllers;
 }

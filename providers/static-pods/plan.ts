@@ -1,11 +1,11 @@
-/** Plans to switch off the controllers and APIs of leaving masters. */
+/** Plans to switch off static pods: the APIs of leaving masters, and any for other plans. */
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { type Leases, describeRemainingLeader } from "../openshift/cluster/leases.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { leavingMasters, withRole } from "../openshift/host/roles.ts";
+import { leavingMasters } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 
@@ -34,25 +34,24 @@ export function leaseNotHandedOver(
 export const leavingLeader = (leases: Leases, change: Pick<Change, "leaves">): string | undefined =>
   leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
-/** All controllers go off before their leases are awaited, or another leaving master could take one; then the APIs. */
-export const planStaticPods: Planner = (world, change) => {
-  const leaving = Object.keys(withRole(change.leaves, "master")).flatMap((host) => {
+export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
+
+/** The leaving masters that can be asked. */
+export const answeringLeavers = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
+  leavingMasters(change).flatMap((host) => {
     const facts = leavingMasterFacts(world, change, host);
     return facts === undefined ? [] : [{ host, facts }];
   });
-  const last = leaving.findLast(({ facts }) => isPodOn(facts, "controller.yaml", 8444))?.host;
-  return [
-    ...leaving.flatMap(({ host, facts }) => disableManifestSteps(facts, host, "controller.yaml", 8444, host === last)),
-    ...leaving.flatMap(({ host, facts }) =>
-      disableManifestSteps(facts, host, "apiserver.yaml", facts.apiPort, false).map((step) => ({
-        ...step,
-        commands: [withdrawCommands(change.leaves[host]?.address ?? host), ...(step.commands ?? [])],
-      })),
-    ),
-  ];
-};
 
-const isPodOn = (facts: MasterFacts, manifest: string, port: number): boolean =>
+export const planStaticPods: Planner = (world, change) =>
+  answeringLeavers(world, change).flatMap(({ host, facts }) =>
+    disableManifestSteps(facts, host, "apiserver.yaml", facts.apiPort, false).map((step) => ({
+      ...step,
+      commands: [withdrawCommands(change.leaves[host]?.address ?? host), ...(step.commands ?? [])],
+    })),
+  );
+
+export const isPodOn = (facts: MasterFacts, manifest: string, port: number): boolean =>
   facts.pods.includes(manifest) || facts.listeners.some((listener) => listener.port === port);
 
 export function disableManifestSteps(

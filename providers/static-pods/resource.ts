@@ -1,6 +1,6 @@
 /**
- * Which control plane manifests run where: on a leaving host the controllers go off (another must hold the lease), then
- * the API. The manifests are moved to disabled/, never deleted; etcd.yaml belongs to EtcdMembership. delete forgets.
+ * Which control plane manifests run where: on a leaving host the API goes off. Its manifest is moved to disabled/,
+ * never deleted; controller.yaml belongs to Controllers, etcd.yaml to EtcdMembership. delete forgets.
  */
 import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -18,10 +18,17 @@ export const staticPods = {
   plan: planStaticPods,
   brief: (steps, _world, change) => ({
     what: "switch off",
-    on: `${stepHostsInBrief(steps, change)}: controllers, then API`,
+    on: `${stepHostsInBrief(steps, change)}: its API`,
   }),
   removals: () => [{ from: "the host", plan: planStaticPods }],
-  actions: { "disable-manifest": { apply: stopStaticPod, unproved: leaseNotHandedOver, patience: 60 } },
+  actions: {
+    "disable-manifest": {
+      apply: stopStaticPod,
+      unproved: leaseNotHandedOver,
+      patience: 60,
+      changes: ({ manifest }) => (manifest === "apiserver.yaml" ? "host and cluster" : "host"),
+    },
+  },
   facts: (world, change) => ({
     manifests: mapValues(withRole(change.stays, "master"), (_address, name) =>
       (ifReachable(world.hosts[name])?.pods ?? []).filter((file) => file.endsWith(".yaml")),

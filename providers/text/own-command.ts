@@ -3,6 +3,9 @@
 /** A checkout runs its sources; a package has them compiled. */
 export const isCheckout = import.meta.filename.endsWith(".ts");
 
+/** The folder that has `providers`. This is the only file there that asks where it lies: a bundle lies elsewhere. */
+export const codeFolder = import.meta.filename.split("/").slice(0, -3).join("/");
+
 /** `ownCommand("lock", "show")`: `npm run lock -- show`, or `npx openshift-masters lock show`. */
 export const ownCommand = (verb: string, ...words: readonly string[]): string =>
   isCheckout

@@ -161,7 +161,7 @@ async function retireMaster(stack: TestStack, leaving: string, staying: readonly
 
 /** That of an undisturbed run. */
 async function endState(stack: TestStack, leaving: string, staying: readonly string[]): Promise<void> {
-  assert.match((await stack.up()).output, /18 unchanged/);
+  assert.match((await stack.up()).output, /19 unchanged/);
   assert.equal((await runScriptOn(staying[0] ?? "", "oc get nodes -o name | wc -l")).output, `${staying.length}\n`);
   for (const balancer of ["lb-0", "lb-1"])
     assert.doesNotMatch(

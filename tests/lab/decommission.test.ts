@@ -266,7 +266,7 @@ test("the state holds no key material, and the provider's text is small and cons
 test("a second up has nothing to do", onlyWithAll, async () => {
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /18 unchanged/);
+  assert.match(again.output, /19 unchanged/);
   assert.doesNotMatch(again.output, /updated|created/);
 });
 
@@ -288,7 +288,7 @@ test("a copy that is gone and one that was altered are drift, and up mends both"
   const after = (await stack.outputs()) as typeof backups & { backups: typeof backups };
   const fresh = after.backups["master-2.example.com"]?.archive ?? "";
   assert.ok(fresh !== gone && existsSync(fresh));
-  assert.match((await stack.up()).output, /18 unchanged/);
+  assert.match((await stack.up()).output, /19 unchanged/);
 });
 
 test("a preview of two masters fewer names every host's changes and leaves every host byte-identical", async () => {
@@ -738,7 +738,7 @@ test("… the report tells what still names it and what on it still opens the cl
 test("up again has nothing to do", async () => {
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /18 unchanged/);
+  assert.match(again.output, /19 unchanged/);
 });
 
 test("the retired machine is a node of the cluster again, and up leaves it alone: not declared, declared, and once more", async () => {
@@ -761,11 +761,11 @@ test("the retired machine is a node of the cluster again, and up leaves it alone
   const before = await seen();
   const again = await stack.up();
   assertSucceeded(again);
-  assert.match(again.output, /18 unchanged/);
+  assert.match(again.output, /19 unchanged/);
   stack.edit((text) =>
     text.replace("  openshift-masters:nodes:\n", (line) => `${line}    ${name}: { address: ${address} }\n`),
   );
-  for (const expected of [/1 updated/, /18 unchanged/]) {
+  for (const expected of [/1 updated/, /19 unchanged/]) {
     const declared = await stack.up();
     assertSucceeded(declared);
     assert.match(declared.output, expected);
@@ -838,7 +838,7 @@ test(
     const row =
       "echo show stat | socat stdio /var/lib/haproxy/stats | grep ^atomic-openshift-api,master1 | cut -d, -f18";
     assert.equal((await runScriptOn("lb-1", row)).output, "UP\n");
-    assert.match((await stack.up()).output, /18 unchanged/);
+    assert.match((await stack.up()).output, /19 unchanged/);
   },
 );
 

@@ -225,7 +225,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     );
     assert.doesNotMatch(killed.output, /\[EtcdMembership\] \d+\/\d+ .*remove etcd member/);
     assertSucceeded(await stack.meeting(interruptions.ending, () => stack.up()));
-    assert.match((await stack.up()).output, /18 unchanged/);
+    assert.match((await stack.up()).output, /19 unchanged/);
     const left = await memberIdsOn(newFirst);
     assert.equal(left.length, 3);
     assert.ok(left.every((id) => ids.includes(id)));
@@ -411,7 +411,7 @@ describe("dead", onlyWithAll, () => {
   });
 
   test("up again has nothing to do, and no more than two sets are kept", async () => {
-    assert.match((await stack.up()).output, /18 unchanged/);
+    assert.match((await stack.up()).output, /19 unchanged/);
     stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
     assertSucceeded(await stack.up());
     const kept = readdirSync(join(stackFiles.archive, "master-1.example.com")).filter((name) =>
@@ -435,7 +435,7 @@ describe("dead", onlyWithAll, () => {
       assert.match((await askEtcdctl(host, "endpoint health")).output, /is healthy/);
     const ran = await stack.up();
     assertSucceeded(ran);
-    assert.match(ran.output, /18 unchanged/);
+    assert.match(ran.output, /19 unchanged/);
     assert.match(
       ran.output.replace(/\s+/g, " "),
       /master-0\.example\.com \(192\.168\.55\.8\) left, and is in the Nodes.* again; nothing is done about that\..*`systemctl disable --now` origin-node/,

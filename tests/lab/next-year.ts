@@ -138,6 +138,6 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
       const { output } = await runScriptOn("master-0", `oc get node ${silent}.example.com`);
       return / Ready /.test(output) ? undefined : output;
     });
-    assert.match((await current().up()).output, /18 unchanged/);
+    assert.match((await current().up()).output, /19 unchanged/);
   });
 }

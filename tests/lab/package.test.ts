@@ -83,11 +83,11 @@ test("from git: the stack of a checkout goes on, and there is a way back", onlyW
   copyFileSync(stack.config, join(where, "Pulumi.moved.yaml"));
   const message = await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved");
   const [, kept = ""] = /stack import --file (\S+)/.exec(message) ?? [];
-  assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 18 unchanged/);
+  assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 19 unchanged/);
   assert.match(await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"), /nothing to do/);
   await runInFolder(where, "npx", "openshift-masters", "stack", "import", "--stack", "moved", "--file", kept);
   const back = await stack.preview();
-  assert.match(back.output, / 18 unchanged/, back.output.slice(-4000));
+  assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));
 });
 
 /** The text of that type in the state that commit 3785390 left; MasterReturn came later, and keeps its own. */

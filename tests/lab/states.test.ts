@@ -130,7 +130,7 @@ describe("the state is lost, or old", () => {
     const { retired } = (await stack.outputs()) as { retired: Record<string, { steps: { step: string }[] }> };
     assert.deepEqual(Object.keys(retired), [name]);
     assert.ok(retired[name]?.steps.some(({ step }) => step.startsWith("NodeRemoval: delete the Node")));
-    assert.match((await stack.up()).output, /18 unchanged/);
+    assert.match((await stack.up()).output, /19 unchanged/);
   });
 
   test("the end state is that of an undisturbed run", async () => {
@@ -180,7 +180,7 @@ describe("the state is lost, or old", () => {
       /remove etcd member|\[NodeRemoval\].*delete the Node|master-restart|systemctl reload haproxy/,
     );
     assert.deepEqual(await texts(), was);
-    assert.match((await stack.up()).output, /18 unchanged/);
+    assert.match((await stack.up()).output, /19 unchanged/);
     rmSync(lastWeek, { recursive: true });
   });
 });

@@ -101,7 +101,7 @@ test("what works on hosts does not speak to the engine", async () => {
   const text = `import * as pulumi from "@pulumi/pulumi";\nexport const a = pulumi.getStack();\n`;
   for (const file of ["providers/lifecycle/session.ts", "providers/chain.ts", "providers/node-drain/resource.ts"])
     assert.match((await complaints(file, text)).join("\n"), /no-restricted-imports: .*speak to the engine/);
-  for (const file of ["providers/runtime.ts", "components/control-plane.ts"])
+  for (const file of ["providers/engine-providers.ts", "components/control-plane.ts"])
     assert.deepEqual(await complaints(file, text), []);
 });
 

@@ -66,7 +66,7 @@ export async function receiveFile(
   const archive = `${delivery.into}${delivery.encryption === undefined ? "" : ".age"}`;
   const part = `${archive}.part`;
   await makePrivateFolder(dirname(archive));
-  await removeOldParts(dirname(archive));
+  await removeOldParts(archive);
   await checkRoomHere(dirname(archive), delivery);
   try {
     const arrival = await copy(host, delivery, archive, part);
@@ -80,11 +80,18 @@ export async function receiveFile(
   }
 }
 
-/** What a killed run left. We hold the cluster's lock, so no other run is still writing these files. */
-async function removeOldParts(folder: string): Promise<void> {
-  const left = (await readdir(folder)).filter((name) =>
-    /-\d{8}-[a-z0-9-]+\.(?:tar|tar\.gz|db)(?:\.age)?(?:\.json)?\.part$/.test(name),
-  );
+/** `<date>-<run>` of a backup's file, whole or not; undefined for any other name. */
+const stampIn = (name: string): string | undefined =>
+  /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
+
+/**
+ * What a killed run left beside this archive. We hold the cluster's lock, so no other run is still writing these files;
+ * this one may be writing others than the archive's own.
+ */
+async function removeOldParts(archive: string): Promise<void> {
+  const [folder, own] = [dirname(archive), basename(archive)];
+  const isOld = (name: string): boolean => name.startsWith(own) || ![undefined, stampIn(own)].includes(stampIn(name));
+  const left = (await readdir(folder)).filter((name) => name.endsWith(".part") && isOld(name));
   await Promise.all(left.map((name) => rm(join(folder, name), { force: true })));
 }
 

@@ -55,12 +55,16 @@ ${parts((node) => `pods_of ${quote(node)}`)}`;
  * What the cluster says of itself, asked on one master as system:admin. `leaving` hosts' pods are listed too.
  * @param nodes names of their Nodes, where those are others
  */
-export function clusterProbe(leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string {
+export function clusterProbe(
+  leaving: readonly string[],
+  nodes: Readonly<Record<string, string>> = {},
+  withLeases = true,
+): string {
   const pods = `{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
   const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"|"}{.spec.taints}{"|"}{.metadata.annotations.${returnedAnnotation}}{"\\n"}{end}`;
   return scriptInParts(`${clusterShell}
 checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
 checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}
-${askLeases}
+${withLeases ? askLeases : ""}
 ${podsOfNodesShell(leaving, nodes, (first) => `jsonpath={range .items[*]}${first}${pods}`, "{.spec.nodeName}")}`);
 }

@@ -157,7 +157,7 @@ while :; do
   seen=$(look)
   [ -n "$seen" ] || exit 0
   [ "$(date +%s)" -lt $end ] || { printf '%s\\n' "$seen"; exit ${balancerExitCodes.unproved}; }
-  sleep 1
+  sleep 0.3
 done
 `;
 };

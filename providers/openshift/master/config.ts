@@ -16,6 +16,7 @@ import {
   isSeq,
   parseAllDocuments,
 } from "yaml";
+import { withRecentResults } from "../../collections.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { appendItem, dropItems, effectiveAssignment, itemsOf } from "../../text/shell-assignments.ts";
@@ -233,7 +234,7 @@ function countNode(yaml: string): { value: number; node: Placed } | undefined {
 
 /** The node below two keys, undefined when one of them is absent or null. */
 function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefined {
-  const parent = child(yaml, mappingOf(yaml), path[0]);
+  const parent = child(yaml, knownMappingOf(yaml), path[0]);
   if (parent === undefined || (isScalar(parent) && parent.value === null)) return undefined;
   if (isMap(parent)) return child(yaml, parent, path[1]);
   throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
@@ -259,6 +260,9 @@ function child(yaml: string, map: YAMLMap, key: string): Placed | undefined {
 function hasMergeKey(map: YAMLMap): boolean {
   return map.items.some(({ key }) => isScalar(key) && key.source === "<<");
 }
+
+/** Every plan and check reads the same few files, before and after their edits; nobody changes what was parsed. */
+const knownMappingOf = withRecentResults(32, mappingOf);
 
 function mappingOf(yaml: string): YAMLMap {
   // 3.11 takes the last of two equal keys: those that are not edited here are none of our business

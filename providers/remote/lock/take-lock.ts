@@ -30,6 +30,8 @@ const usualTimes: LockTimes = { freed: freedAfter, beat: 10, ending: 3, orphan: 
 interface HostLock {
   readonly host: string;
   readonly held: HeldCommand;
+  /** Seconds for which no run had held it. */
+  readonly freeFor: number;
   /** The lock was still ours at this moment. */
   proved: Moment;
 }
@@ -71,6 +73,11 @@ export class Lock {
       this.#notice();
       if ((ticks += 1) % 10 === 0) for (const hostLock of this.#parts) void renewProof(hostLock);
     }, times.beat * 100).unref();
+  }
+
+  /** Seconds before it was taken in which no other run had it on any host. */
+  get freeFor(): number {
+    return Math.min(...this.#parts.map(({ freeFor }) => freeFor));
   }
 
   add(hostLock: HostLock): void {
@@ -161,7 +168,8 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
       what: `taking the lock ${lockPath}`,
       deadline: 20,
     });
-    if (held.line === "locked") return { host: host.name, held, proved };
+    const [locked, free = "0"] = /^locked(?: (-?\d+))?$/.exec(held.line) ?? [];
+    if (locked !== undefined) return { host: host.name, held, freeFor: Number(free), proved };
     held.release();
     const line = held.line.replace(/^held ?/, "");
     const other = readLockLine(line)?.owner;

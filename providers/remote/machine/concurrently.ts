@@ -31,6 +31,21 @@ export async function runConcurrently<W, T>(
   return results;
 }
 
+/**
+ * Does work that may `begin` more, which goes on beside it. On return nothing runs.
+ * @throws as `runConcurrently`
+ */
+export async function withWorkBeside(
+  work: (begin: (more: () => Promise<void>) => void) => Promise<void>,
+): Promise<void> {
+  const failures: unknown[] = [];
+  const failed = (error: unknown): void => void failures.push(error);
+  const begun: Promise<void>[] = [];
+  await work((more) => begun.push(more().catch(failed))).catch(failed);
+  await Promise.all(begun);
+  if (failures.length > 0) throw combinedError(failures);
+}
+
 /** For work that turns up piece by piece: the returned function runs at most `atOnce` at a time, in their order. */
 export function takingTurns(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];

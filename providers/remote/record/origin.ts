@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
-import { isCheckout } from "../../text/own-command.ts";
+import { codeFolder, isCheckout } from "../../text/own-command.ts";
 import type { RunBegins } from "./entries.ts";
 
 export type RunOrigin = Pick<RunBegins, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan">;
@@ -30,7 +30,7 @@ export function runOrigin(env: Readonly<Record<string, string | undefined>> = pr
 }
 
 /** The root of the checkout, or of the installed package, whose compiled files lie a folder deeper. */
-const ownFolder = join(import.meta.dirname, "../../..", isCheckout ? "." : "..");
+const ownFolder = join(codeFolder, isCheckout ? "." : "..");
 
 /** The stacks' configuration does not count as a change of the program: every run has one there. */
 const programFiles = [".", ":(exclude,glob)Pulumi.*.yaml"];

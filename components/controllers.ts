@@ -1,0 +1,11 @@
+import type * as pulumi from "@pulumi/pulumi";
+import { controllers } from "../providers/controllers/resource.ts";
+import type { Settings } from "../providers/settings.ts";
+import { ChainResource } from "./chain-resource.ts";
+
+/** Switches the controllers of a leaving master off, and waits until others lead. */
+export class Controllers extends ChainResource {
+  constructor(settings: Settings, options: pulumi.CustomResourceOptions) {
+    super(controllers, settings, options);
+  }
+}

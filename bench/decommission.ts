@@ -1,7 +1,8 @@
 /**
  * `npm run bench:decommission [-- <rounds> [<masters>] [--leads <what>] [--data <MB>] [--programs <folder>] [--alone]]`,
- * as root on a machine that can start the lab: the last of four masters is retired by a quick script (by-hand.ts), by a
- * careful one (by-hand-careful.ts) and by `pulumi up`, in turn, each on a new lab with the same clients beside it.
+ * as root on a machine that can start the lab: the last of four masters is retired by a careful script
+ * (by-hand-careful.ts) and by `pulumi up` in turn, and once by a quick script (by-hand.ts), each on a new lab with the
+ * same clients beside it.
  * `--leads`: the master that leaves leads the `controllers` (so by default), `etcd`, `both` or `nothing`; `--data`:
  * that much is in etcd; `--programs` as for `lab up`; `--alone` leaves the scripts out. Prints each step's seconds, the
  * failed requests, our preview, memory and where our seconds went, both ratios, and the floor: the starts of the APIs
@@ -207,22 +208,22 @@ const spentInWords = ({ steps, looks, engine }: Omit<SecondsSpent, "byStep">): s
   `steps ${steps.toFixed(1)} s, looks ${looks.toFixed(1)} s, engine ${engine.toFixed(1)} s`;
 
 interface Round {
-  readonly scripts: { readonly quick: Measured; readonly careful: Measured } | undefined;
+  /** Only in the first round: nothing is judged by it. */
+  readonly quick: Measured | undefined;
+  readonly careful: Measured | undefined;
   readonly up: MeasuredProgram;
 }
 
 async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<Round> {
-  const scripts = isAlone
-    ? undefined
-    : {
-        quick: await tellMeasured(`${round}: quick script`, lab, measureScript(lab, quickSteps)),
-        careful: await tellMeasured(`${round}: careful script`, lab, measureScript(lab, carefulSteps)),
-      };
+  const byScript = (name: string, script: (masters: number) => ManualSteps): Promise<Measured> =>
+    tellMeasured(`${round}: ${name} script`, lab, measureScript(lab, script));
+  const quick = isAlone || round > 1 ? undefined : await byScript("quick", quickSteps);
+  const careful = isAlone ? undefined : await byScript("careful", carefulSteps);
   const memory = watchProviders();
   const up = await tellMeasured(`${round}: pulumi up`, lab, measureProgram(lab));
   showProgress(`${round}: pulumi up: ${spentInWords(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
   showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${spentInWords(up.preview)}`);
-  return { scripts, up };
+  return { quick, careful, up };
 }
 
 function printMedians(rounds: readonly Round[]): void {
@@ -232,12 +233,12 @@ function printMedians(rounds: readonly Round[]): void {
   const spent = (part: "steps" | "looks" | "engine"): number => middle(({ up }) => up.spent[part]);
   const parts = spentInWords({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
   showProgress(`medians: pulumi up ${ours.toFixed(0)} s (${parts}), preview ${preview.toFixed(1)} s`);
-  if (rounds.some(({ scripts }) => scripts === undefined)) return;
+  if (rounds.some(({ careful }) => careful === undefined)) return;
   for (const script of ["quick", "careful"] as const) {
-    const seconds = middle(({ scripts }) => scripts?.[script].seconds);
+    const seconds = middle((round) => round[script]?.seconds);
     showProgress(`medians: ${script} script ${seconds.toFixed(0)} s; ratio ${(ours / seconds).toFixed(2)}`);
   }
-  const floor = middle(({ scripts }) => scripts?.quick.steps.get("restart API"));
+  const floor = middle(({ careful }) => careful?.steps.get("restart API"));
   showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
 }
 

@@ -18,6 +18,7 @@ export const struckSteps = [
   "EtcdSnapshot:snapshot",
   "CertificateAuthority:hand-over",
   "CertificateAuthority:take-signer",
+  "Controllers:disable-manifest",
   "LoadBalancerPool:balance",
   "NodeDrain:cordon",
   "NodeDrain:drain",

@@ -430,6 +430,7 @@ test(
     const nodes = (await runScriptOn("master-0", "oc get nodes --no-headers")).output;
     for (const name of back) {
       assert.doesNotMatch(nodes, new RegExp(`${name}.*SchedulingDisabled`));
+      assert.match((await runScriptOn(name, "ss -Hltn 'sport = :8444'")).output, /LISTEN/, "its controllers run again");
       const row = `echo show stat | socat stdio /var/lib/haproxy/stats | grep '^atomic-openshift-api,${name.replace("-", "")}' | cut -d, -f18`;
       for (const balancer of ["lb-0", "lb-1"]) assert.equal((await runScriptOn(balancer, row)).output, "UP\n");
     }
@@ -707,6 +708,27 @@ test("… the record tells the run, who, and every step: beside the backups, and
   const compared = await stack.own("record", run.run, "--journals");
   assertSucceeded(compared);
   assert.match(compared.output, /^\d+ lines in the journals of 6 hosts are the same in the record$/m);
+});
+
+test("… what has nothing to do with each other ran at the same time, and what safety puts in order did not", () => {
+  const lines = readFileSync(join(stackFiles.archive, "transcript.jsonl"), "utf8").split("\n");
+  const steps = [...(readRecord(lines).runs.at(-1)?.steps.values() ?? [])];
+  const span = (resource: string, does?: string): { from: number; until: number } => {
+    const own = steps.filter(({ begin }) => begin.resource === resource && begin.does === (does ?? begin.does));
+    assert.ok(own.length > 0, resource);
+    const times = own.flatMap(({ begin, end }) => [begin.at, end?.at ?? ""].map(Date.parse));
+    return { from: Math.min(...times), until: Math.max(...times) };
+  };
+  const [files, snapshot] = [span("MasterBackup"), span("EtcdSnapshot", "snapshot")];
+  const [controllers, pools] = [span("Controllers"), span("LoadBalancerPool")];
+  assert.ok(snapshot.from < files.until, "the snapshot waited for the files");
+  assert.ok(controllers.from < pools.until, "the controllers waited for the pools");
+  assert.ok(Math.max(files.until, snapshot.until) <= Math.min(controllers.from, pools.from), "before the backups");
+  assert.ok(Math.max(controllers.until, pools.until) <= span("NodeDrain").from, "drained too early");
+  const restarts = steps.filter(({ begin }) => begin.does === "restart-master");
+  assert.equal(restarts.length, 3);
+  for (const [at, { begin }] of restarts.entries())
+    assert.ok((restarts[at - 1]?.end?.at ?? "") <= begin.at, "two APIs were away");
 });
 
 test("… the report tells what still names it and what on it still opens the cluster, and no key", async () => {

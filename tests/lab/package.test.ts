@@ -90,9 +90,9 @@ test("from git: the stack of a checkout goes on, and there is a way back", onlyW
   assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));
 });
 
-/** The text of that type in the state that commit 3785390 left; MasterReturn came later, and keeps its own. */
+/** The text of that type in the state that commit 3785390 left; two types came later, and keep their own. */
 const released = (whole: string, type: string): string => {
-  if (type === "MasterReturn") return whole;
+  if (["Controllers", "MasterReturn"].includes(type)) return whole;
   const state = readFileSync(join(checkoutRoot, "tests/fixtures/states/released-3785390.json"), "utf8");
   const { checkpoint } = JSON.parse(state) as {
     checkpoint: { latest: { resources: { type: string; inputs?: { __provider?: string } }[] } };

@@ -37,7 +37,7 @@ test("a retirement that ended after the drain turns round", async () => {
     assert.match(plan.title, /^Bring back master-3\.example\.com \(192\.168\.55\.21\), half retired on /);
     assert.deepEqual(
       plan.parts.map(({ what }) => what),
-      ["back up", "snapshot", "node", "balancers", "report"],
+      ["back up", "snapshot", "switch on", "node", "balancers", "report"],
     );
   });
   assert.deepEqual(await editedFilesOn(others), files);

@@ -55,12 +55,12 @@ for (const commit of ["3785390", "ede7d90"])
     const opened = await released.preview("--refresh=false");
     assertSucceeded(opened);
     assert.match(opened.output, / 17 unchanged/, "the program alone is no reason for an update");
-    assert.match(opened.output, / 1 to create/, "MasterReturn came later");
+    assert.match(opened.output, / 2 to create/, "Controllers and MasterReturn came later");
     assertSucceeded(await released.refresh());
     const seen = await released.preview();
     assertSucceeded(seen);
     assert.doesNotMatch(seen.output, /to (delete|replace)/, "each resource is taken for what it was");
-    assert.match(seen.output, / 1 to create/, "MasterReturn, and no other");
+    assert.match(seen.output, / 2 to create/, "these two, and no other");
     assert.match(seen.output, /fresh set/, "its backups are not here");
     const after = await released.outputs();
     for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints"])

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitValues, filterKeys, groupBy, mapValues, sumOf } from "../providers/collections.ts";
+import { awaitValues, filterKeys, groupBy, mapValues, sumOf, withRecentResults } from "../providers/collections.ts";
 import { deferred } from "../providers/remote/ssh/deferred.ts";
 
 test("mapValues leaves out undefined, and no other empty value", () =>
@@ -36,3 +36,20 @@ test("sumOf adds the amounts", () =>
     sumOf(["a", "bcd"], ({ length }) => length),
     4,
   ));
+
+test("withRecentResults computes anew only what was not among the last texts", () => {
+  const computed: string[] = [];
+  const known = withRecentResults(2, (text) => ({ at: computed.push(text) }));
+  const first = known("a");
+  for (const text of ["b", "a", "c"]) known(text);
+  assert.equal(known("a"), first);
+  known("b");
+  assert.deepEqual(computed, ["a", "b", "c", "b"]);
+});
+
+test("withRecentResults keeps no failure", () => {
+  const texts = ["{", "{}"];
+  const known = withRecentResults(2, () => JSON.parse(texts.shift() ?? "") as object);
+  assert.throws(() => known("a"), SyntaxError);
+  assert.deepEqual(known("a"), {});
+});

@@ -6,6 +6,7 @@ import { clusterPlans } from "../providers/change/planner.ts";
 import { diffOf, editsOfStep } from "../providers/change/show.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { Change, Planner, World } from "../providers/change/world.ts";
+import { planControllers } from "../providers/controllers/plan.ts";
 import { planMembership } from "../providers/etcd-membership/plan.ts";
 import { planSnapshot } from "../providers/etcd-snapshot/plan.ts";
 import { planFlannel } from "../providers/flannel-network/plan.ts";
@@ -100,6 +101,7 @@ describe("4→3: each planner's steps", () => {
     assert.deepEqual(step, {
       do: "snapshot",
       host: master(2),
+      beside: true,
       v2: true,
       revision: "9007199254741002",
       endpoint: "https://192.168.55.13:2379",
@@ -173,7 +175,7 @@ describe("4→3: each planner's steps", () => {
   });
 
   it("controllers first, and another must hold the lease; then the API", () => {
-    const steps = planStaticPods(world, change);
+    const steps = [...planControllers(world, change), ...planStaticPods(world, change)];
     assert.deepEqual(
       steps.map((step) => step.do === "disable-manifest" && [step.host, step.manifest, step.port, step.lease]),
       [
@@ -330,7 +332,15 @@ describe("a host that leaves does so in its roles", () => {
   const stepsIn = (plan: Planner, roles: readonly Role[]): string[] =>
     briefSteps(plan(world, { ...change, leaves: { [master(3)]: { address, roles } } }));
   const byRole: readonly [Role, ...string[]][] = [
-    ["master", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "StaticPods", "MasterConfig", "ServiceEndpoints"],
+    [
+      "master",
+      "Controllers",
+      "LoadBalancerPool lb-0",
+      "LoadBalancerPool lb-1",
+      "StaticPods",
+      "MasterConfig",
+      "ServiceEndpoints",
+    ],
     ["etcd", "EtcdMembership"],
     ["node", "LoadBalancerPool lb-0", "LoadBalancerPool lb-1", "NodeDrain", "NodeRemoval"],
   ];
@@ -426,7 +436,9 @@ describe("what is already so is no step", () => {
       [memberIdOf(1), memberIdOf(4)],
     );
     assert.deepEqual(
-      planStaticPods(world, change).map((step) => step.do === "disable-manifest" && [step.host, step.port, step.lease]),
+      [...planControllers(world, change), ...planStaticPods(world, change)].map(
+        (step) => step.do === "disable-manifest" && [step.host, step.port, step.lease],
+      ),
       [
         [master(1), 8444, false],
         [master(4), 8444, true],
@@ -468,7 +480,7 @@ describe("what is already so is no step", () => {
       pods: ["etcd.yaml"],
       listeners: [{ port: 2379, since: startedAt }],
     });
-    assert.deepEqual(planStaticPods(done, change), []);
+    assert.deepEqual([planControllers(done, change), planStaticPods(done, change)], [[], []]);
   });
   it("the Node is deleted and its service off", () => {
     const gone = withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
@@ -570,13 +582,13 @@ describe("half done", () => {
 
   it("the manifest is moved and the process still listens: wait", () => {
     const step = only(
-      planStaticPods(
+      planControllers(
         withMaster(world, master(3), {
           pods: ["apiserver.yaml", "etcd.yaml"],
           listeners: [{ port: 8444, since: startedAt }],
         }),
         change,
-      ).slice(0, 1),
+      ),
     );
     assert.ok(step.do === "disable-manifest");
     assert.equal(step.title, "wait until port 8444 of the controllers is closed");
@@ -1040,6 +1052,7 @@ describe("what could not be asked is not done", () => {
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
     ["the list of nodes, for the drain", planDrain, unknown, noNodes],
+    ["the leaving master, for its controllers", planControllers, lost3, off(3)],
     ["the leaving master, for its pods", planStaticPods, lost3, off(3)],
     ["the leaving master and the cluster, for its pods", planStaticPods, { ...lost3, cluster: refused }, noCluster],
     [
@@ -1099,7 +1112,7 @@ describe("what could not be asked is not done", () => {
       assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
   it("the planners that name what is left of a host are the chain's but for the drain, the static pods and the return", () => {
     const cluster = chainPlanners.filter(
-      ([name]) => !["CertificateAuthority", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
+      ([name]) => !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
     );
     assert.deepEqual(
       clusterPlans(change).map((plan) => briefSteps(plan(world, change))),
@@ -1108,6 +1121,7 @@ describe("what could not be asked is not done", () => {
   });
   it("a leaving host whose Node is deleted need not answer any more", () => {
     const forgotten = withCluster(lost3, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(3)) }));
+    assert.deepEqual(planControllers(forgotten, change), []);
     assert.deepEqual(planStaticPods(forgotten, change), []);
     assert.deepEqual(planNodeRemoval(forgotten, change), []);
     assert.deepEqual(briefSteps(planMembership(forgotten, change)), [

@@ -14,6 +14,7 @@ describe("names", () => {
       path: "/backup/master-1.example.com/master-1.example.com-20261123-r-1.tar.gz",
       part: "/backup/master-1.example.com/master-1.example.com-20261123-r-1.tar.gz.part",
       work: "/backup/master-1.example.com/master-1.example.com-20261123-r-1.work",
+      stamp: "20261123-r-1",
     });
     assert.equal(backupPlace("master", "m", run, "tar").file, "m-20261123-r-1.tar");
     assert.equal(backupPlace("etcd-config", "m", run).file, "etcd-config-m-20261123-r-1.tar.gz");

@@ -9,6 +9,7 @@ import { removalPlanOf } from "./world.ts";
 const backup = (host: string): Step => ({ do: "backup", host, what: "master", title: "backup" });
 const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "restart" });
 const apart = (host: string): Step => ({ ...restart(host), apart: true });
+const joining = (host: string): Step => ({ ...restart(host), beside: true });
 
 /** Hosts of each chain, e.g. `[["a"], ["b", "b"]]`. */
 const stagesInBrief = (stages: readonly ScheduleStage[]) =>
@@ -26,6 +27,15 @@ describe("scheduleOf", () => {
     ],
     ["a second backup of a host waits", [backup("a"), backup("b"), backup("a")], [[["a"], ["b"]], [["a"]]], [2, 1]],
     ["a step between parts them", [backup("a"), restart("a"), backup("b")], [[["a"]], [["a"]], [["b"]]], [1, 1, 1]],
+    [
+      "one that goes beside joins the stage before",
+      [backup("a"), backup("b"), joining("c")],
+      [[["a"], ["b"], ["c"]]],
+      [3],
+    ],
+    ["in a chain of its own, on the same host too", [restart("a"), joining("a")], [[["a"], ["a"]]], [2]],
+    ["it stands alone where there is none before", [joining("a"), restart("b")], [[["a"]], [["b"]]], [1, 1]],
+    ["and the next waits for both", [backup("a"), joining("b"), backup("c")], [[["a"], ["b"]], [["c"]]], [2, 1]],
     [
       "hosts that go apart: a chain each, however their steps are mixed",
       [restart("m"), apart("a"), apart("b"), apart("a"), apart("c"), restart("m")],

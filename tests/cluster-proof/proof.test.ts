@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
-import { nothingLearnt } from "../../providers/change/learnt.ts";
-import { proveCluster } from "../../providers/cluster-proof/apply.ts";
+import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.ts";
+import { noteHeartbeats, proveCluster } from "../../providers/cluster-proof/apply.ts";
 import { planProof } from "../../providers/cluster-proof/plan.ts";
 import { withFirstSeen } from "../../providers/openshift/cluster/before.ts";
 import { withPlayedClock } from "../change/played-clock.ts";
@@ -36,7 +36,9 @@ class Cluster {
   asked: string[] = [];
   readonly said: string[] = [];
 
-  async proved(): Promise<readonly string[]> {
+  learnt = nothingLearnt;
+
+  get context(): StepContext {
     const host = (name: string) => ({
       ask: () => {
         this.asked.push(name);
@@ -54,9 +56,13 @@ class Cluster {
         return Promise.resolve({ code: 0, stdout, stderr: "" });
       },
     });
-    const session = { host } as unknown as StepContext["session"];
-    const learnt = { ...nothingLearnt, before: this.before };
-    const context: StepContext = { session, change, learnt, say: (text) => this.said.push(text) };
+    const learn = (more: Partial<LearntFacts>): void => void (this.learnt = { ...this.learnt, ...more });
+    const session = { host, learn } as unknown as StepContext["session"];
+    return { session, change, learnt: { ...this.learnt, before: this.before }, say: (text) => this.said.push(text) };
+  }
+
+  async proved(): Promise<readonly string[]> {
+    const { context } = this;
     const [step] = planProof(world, change);
     assert.ok(step?.do === "prove-cluster");
     let troubles: readonly string[] = ["it did not end"];
@@ -107,6 +113,28 @@ describe("all is well", () => {
         : `${name}|True|${beat()}||\n`;
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() >= 60);
+  });
+});
+
+describe("heartbeats that were noted after the last restart", () => {
+  it("spare the wait for a further one where each Node was heard since", async () => {
+    await noteHeartbeats(cluster.context, master(0));
+    mock.timers.tick(10_000);
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
+  });
+  it("prove nothing by themselves", async () => {
+    cluster.node = (name) => `${name}|True|${name === master(2) ? time(0) : beat()}||\n`;
+    await noteHeartbeats(cluster.context, master(0));
+    assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
+  });
+  it("are none where the cluster did not answer, and the proof waits as without them", async () => {
+    cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1] });
+    await noteHeartbeats(cluster.context, master(0));
+    cluster.parts = () => ({});
+    mock.timers.tick(10_000);
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() >= 20, `after ${secondsSinceStart()} s`);
   });
 });
 

@@ -164,7 +164,7 @@ describe("users' text stays text", () => {
     assert.doesNotMatch(outside, /<script|(?<!\\)\]\(/);
     assert.match(
       planMarkdown(document, "up"),
-      /\n\| 6 \| etcd \| remove member ed4f0efd277d7599 \(master-3\) \| \d+ s \|\n/,
+      /\n\| 7 \| etcd \| remove member ed4f0efd277d7599 \(master-3\) \| \d+ s \|\n/,
     );
   });
 });

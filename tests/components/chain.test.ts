@@ -103,7 +103,7 @@ const secretMark = "4dabf18193072939515e22adb298388d";
 const isSecret = (value: unknown): value is { value: unknown } =>
   typeof value === "object" && value !== null && secretMark in value;
 
-const beforePools = ["preflight", "backup", "snapshot", "certificate-authority"];
+const beforePools = ["preflight", "backup", "snapshot", "certificate-authority", "controllers"];
 const rest = [
   "drain",
   "static-pods",
@@ -145,11 +145,29 @@ describe("a stack with load balancers of kind: command", () => {
     );
   });
 
-  it("each depends on the one before, and is asked for when that one is done", () => {
-    for (const [i, { name, dependencies, meanwhile }] of made.entries()) {
-      assert.deepEqual(dependencies, i === 0 ? [] : [made[i - 1]?.name], name);
-      assert.deepEqual(meanwhile, [], name);
-    }
+  it("each depends on the one before, but for those that go beside each other", () => {
+    const others: Record<string, readonly string[]> = {
+      command: [],
+      snapshot: ["preflight"],
+      "certificate-authority": ["backup", "snapshot"],
+      f5: ["certificate-authority"],
+      drain: ["aws", "controllers"],
+    };
+    for (const [i, { name, dependencies }] of made.entries())
+      assert.deepEqual(dependencies.toSorted(), others[name] ?? [made[i - 1]?.name], name);
+  });
+
+  it("none is asked for while another is made, but for those", () => {
+    const groups = [
+      ["backup", "snapshot"],
+      ...["f5", "lb-0.example.com", "aws"].map((balancer) => ["controllers", balancer]),
+    ];
+    for (const { name, meanwhile } of made)
+      for (const other of meanwhile)
+        assert.ok(
+          groups.some((group) => group.includes(name) && group.includes(other)),
+          `${name} beside ${other}`,
+        );
   });
 
   it("is a local.Command of the plugin's provider", () => {
@@ -215,6 +233,24 @@ it("a stack without one needs no plugin: no Command, no provider", async () => {
     made.filter(({ type }) => !type.startsWith("pulumi-nodejs:dynamic/openshift:")),
     [],
   );
+});
+
+describe("what the drain and the load balancers wait for", () => {
+  const waitsOf = async (loadBalancers: object, names: readonly string[]): Promise<string[][]> => {
+    const { made } = await declared(loadBalancers);
+    return names.map((name) => made.find((resource) => resource.name === name)?.dependencies.toSorted() ?? []);
+  };
+  it("haproxies behind the first wait for it alone, and the drain for them all", async () => {
+    const balancers = Object.fromEntries([0, 1, 2].map((n) => [`lb-${n}`, { address: `192.168.55.${100 + n}` }]));
+    assert.deepEqual(await waitsOf(balancers, ["lb-0", "lb-1", "lb-2", "drain"]), [
+      ["certificate-authority"],
+      ["lb-0"],
+      ["lb-0"],
+      ["controllers", "lb-1", "lb-2"],
+    ]);
+  });
+  it("without load balancers, the drain waits for the controllers", async () =>
+    assert.deepEqual(await waitsOf({}, ["controllers", "drain"]), [["certificate-authority"], ["controllers"]]));
 });
 
 describe("settings that the program gives", () => {

@@ -636,10 +636,12 @@ describe("update", () => {
     ]);
   });
 
-  it("does not trust what was seen before", async () => {
-    const hosts = new PlayedHosts();
-    hosts.seen = () => assert.ok(hosts.forgot > 0);
+  it("looks before and after its steps, and leaves it to the session which facts are outdated", async () => {
+    const hosts = new PlayedHosts(m0);
+    hosts.seen = () => hosts.events.push("look");
     await update(playedProvider(hosts), olds, { masters: three });
+    assert.deepEqual([hosts.events[0], hosts.events.at(-1), hosts.forgot], ["look", "look", 0]);
+    assert.ok(hosts.events.includes(m0));
   });
 
   it("no leave, no step: somebody else holds the lock", async () => {
@@ -749,7 +751,7 @@ describe("update", () => {
     const passing = [refusalsSaying("the API restarts"), []];
     const judge = () => ({ refusals: [], passing: passing.shift() ?? [], notes: [] });
     const outs = await update(playedProvider(hosts, { judge }), olds, { masters: three });
-    assert.deepEqual([outs["pending"], hosts.forgot >= 2, hosts.left], [[], true, []]);
+    assert.deepEqual([outs["pending"], hosts.forgot, hosts.left], [[], 1, []]);
     assert.equal(printedMessages[0], "[FlannelNetwork] waiting up to 60 s: the API restarts");
   });
 

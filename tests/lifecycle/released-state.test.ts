@@ -54,8 +54,10 @@ const silent = { pages: { isDue: () => undefined, note: () => undefined } } as u
 for (const commit of ["3785390", "ede7d90"])
   describe(`a state of ${commit}`, () => {
     const stored = storedBy(commit);
-    // that one came later: the first `up` creates it
-    const declared = declaredResources(settingsAt(stored)).filter(({ kind }) => kind.type !== "MasterReturn");
+    // these are not in those states: the first `up` creates them
+    const declared = declaredResources(settingsAt(stored)).filter(
+      ({ kind }) => !["Controllers", "MasterReturn"].includes(kind.type),
+    );
     it("has these resources and no others", () => assert.equal(stored.length, declared.length));
     for (const { kind, name, inputs } of declared)
       it(`${kind.type} ${name}`, async () => {

@@ -45,11 +45,22 @@ class PlayedSession {
   most = 0;
   /** Whose flannel still names the retired master. */
   naming = "";
+  /** Hosts that have pods. */
+  withPods: readonly string[] = [];
   readonly silent = new Set<string>();
+
+  /** Host → its answer when the lock is asked for. */
+  lockLine: (name: string) => string = () => "locked";
 
   constructor(count: number, acknowledge: readonly string[] = []) {
     const nodes = Object.fromEntries(Array.from({ length: count }, (_, n) => [node(n), { address: `10.1.1.${n}` }]));
-    const settings = checkSettings({ ...settingsWith(four), nodes, inventory: { path: inventoryFile }, acknowledge });
+    const settings = checkSettings({
+      ...settingsWith(four),
+      nodes,
+      inventory: { path: inventoryFile },
+      backup: { archive: join(sessionFolder, "played") },
+      acknowledge,
+    });
     const { [m3]: address = "", ...survivors } = four;
     this.change = {
       stays: declaredHosts(settings, survivors),
@@ -58,7 +69,11 @@ class PlayedSession {
       removals: removalPlansFor(settings),
     };
     this.session = new Session(settings);
-    this.session.host = (name) => ({ name, ask: () => this.#answer(name) }) as unknown as RemoteHost;
+    this.session.host = (name) =>
+      ({ name, ask: () => this.#answer(name), hold: () => this.#hold(name) }) as unknown as RemoteHost;
+  }
+  #hold(name: string): Promise<object> {
+    return Promise.resolve({ line: this.lockLine(name), lost: new Promise(() => undefined), release: () => undefined });
   }
   async #answer(name: string) {
     this.asked.push(name);
@@ -72,7 +87,7 @@ class PlayedSession {
   #partsOf(name: string) {
     if (name.startsWith("node")) return nodeParts(name, name === this.naming ? 4 : 3);
     if (name.startsWith("lb")) return balancerParts(name, 3);
-    return { ...masterParts(Object.keys(four).indexOf(name), 3), ...clusterParts(3, []) };
+    return { ...masterParts(Object.keys(four).indexOf(name), 3), ...clusterParts(3, this.withPods) };
   }
   /** Which nodes a look asks. */
   async look(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {
@@ -170,25 +185,61 @@ describe("nodes", () => {
 });
 
 describe("after a step", () => {
-  const [lb0] = Object.keys(settingsWith(four).loadBalancers);
-  const cases: [changes: ChangedFacts, asked: readonly string[]][] = [
-    ["nothing", []],
-    ["host", [lb0 ?? ""]],
-    ["everything", [...Object.keys(four), ...Object.keys(settingsWith(four).loadBalancers), m0]],
+  const balancers = Object.keys(settingsWith(four).loadBalancers);
+  const [lb0 = ""] = balancers;
+  // the cluster is asked on the first master that stays
+  const cluster = m0;
+  const everything = [...Object.keys(four), ...balancers, cluster];
+  const cases: [changes: ChangedFacts, host: string, asked: readonly string[]][] = [
+    ["nothing", lb0, []],
+    ["host", lb0, [lb0]],
+    ["host", m3, [m3]],
+    ["cluster", m3, [cluster]],
+    ["host and cluster", m3, [m3, cluster]],
+    ["members", m3, Object.keys(four)],
+    ["everything", lb0, everything],
   ];
-  for (const [changes, asked] of cases)
-    it(`that changes ${changes}: that is asked anew`, async () => {
+  for (const [changes, host, asked] of cases)
+    it(`on ${host} that changes ${changes}: that is asked anew`, async () => {
       const seen = new PlayedSession(1);
       await seen.look();
-      await seen.session.step(() => Promise.resolve(), lb0 ?? "", changes);
+      await seen.session.step(() => Promise.resolve(), host, changes);
       await seen.look();
       assert.deepEqual(seen.asked.toSorted(), asked.toSorted());
     });
-  it("during it too: a look sees what it has done so far", async () => {
+  it("during one that does not say what it changes, a look asks everything anew", async () => {
     const seen = new PlayedSession(1);
     await seen.look();
-    await seen.session.step(() => seen.look(), m0, "host");
-    assert.deepEqual(seen.asked, [m0]);
+    await seen.session.step(() => seen.look(), m0);
+    assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
+  });
+  it("one that says so begins with what is known; what it saw itself is outdated at its end", async () => {
+    const seen = new PlayedSession(1);
+    await seen.look();
+    await seen.session.step(() => seen.look(), m3, "host");
+    assert.deepEqual(seen.asked, []);
+    await seen.look();
+    assert.deepEqual(seen.asked, [m3]);
+  });
+  it("the budgets are the cluster's: a step on a host leaves them, one in the cluster does not", async () => {
+    const seen = new PlayedSession(1);
+    seen.withPods = [m3];
+    const { budgets } = (await seen.look(["budgets"])).world;
+    assert.ok(budgets);
+    await seen.session.step(() => Promise.resolve(), m3, "host");
+    assert.equal((await seen.look(["budgets"])).world.budgets, budgets);
+    await seen.session.step(() => Promise.resolve(), m3, "cluster");
+    assert.notEqual((await seen.look(["budgets"])).world.budgets, budgets);
+  });
+  it("what no step has outdated serves for a minute", async () => {
+    const seen = new PlayedSession(1);
+    await seen.look();
+    mock.timers.tick(59_000);
+    await seen.look();
+    assert.deepEqual(seen.asked, []);
+    mock.timers.tick(1000);
+    await seen.look();
+    assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
   });
 });
 
@@ -213,6 +264,28 @@ describe("a host that was retired earlier", () => {
     );
     assert.deepEqual(judge(world, seen.change, withRole(seen.change.stays, "master")).refusals, []);
   });
+});
+
+describe("what was seen in the 30 s before the lock was taken", () => {
+  const cases: [what: string, line: (name: string) => string, isAskedAnew: boolean][] = [
+    ["stands if no run has had the lock for a day", () => "locked 86400", false],
+    ["is asked anew if a run had it in that time", () => "locked 20", true],
+    ["is asked anew if a run had it on one master only", (name) => (name === m0 ? "locked 20" : "locked 86400"), true],
+    ["is asked anew if whole seconds cannot tell", () => "locked 31", true],
+    ["is asked anew if a host's clock was set back", () => "locked -3600", true],
+    ["is asked anew if the hosts do not say", () => "locked", true],
+  ];
+  for (const [what, line, isAskedAnew] of cases)
+    it(what, async () => {
+      const seen = new PlayedSession(0);
+      seen.lockLine = line;
+      await seen.look();
+      mock.timers.tick(30_000);
+      await seen.session.permit(seen.change);
+      await seen.look();
+      await seen.session.close();
+      assert.equal(seen.asked.includes(m3), isAskedAnew);
+    });
 });
 
 describe("the permit to change something", () => {

@@ -112,7 +112,7 @@ describe("a pool is never left without a server", () => {
   it("the last one that is UP is neither drained nor dropped, though the plan said so when the others were UP", async () => {
     const host = new WritingBalancer();
     host.stats = csv(host.stats, "master3");
-    const step = planned(mastersDown(world, "master3"));
+    const step = planned(world);
     const error = await endOfWork(() => editPools(host.context, step));
     assert.match(
       String(error),
@@ -120,13 +120,21 @@ describe("a pool is never left without a server", () => {
     );
     assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
   });
+  it("others that were DOWN for the plan and are UP now are not waited for", async () => {
+    const host = new WritingBalancer();
+    host.drains = true;
+    mock.timers.enable({ apis: ["setTimeout"] });
+    await editPools(host.context, planned(mastersDown(world, "master3")));
+    assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+  });
   it("one that is DOWN itself takes nothing with it", async () => {
     const host = new WritingBalancer();
+    host.stats = csv(host.stats);
     const step = planned(mastersDown(world));
     const error = await endOfWork(() => editPools(host.context, step));
     assert.match(String(error), /nothing was to be drained/);
     // and what a failed drain may have drained is put back
-    assert.deepEqual(host.done, ["draining 192.168.55.21:8443", "putting drained servers back"]);
+    assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443", "putting drained servers back"]);
   });
   it("nor does a master go out for a restart while it is the last one that is UP", async () => {
     const host = new WritingBalancer();
@@ -156,14 +164,14 @@ describe("pulumi dies while a server is drained", () => {
     host.drains = true;
     host.meanwhile = () => (host.dead = true);
     await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
-    assert.deepEqual(host.done, ["draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
   it("alive, it goes on with the file", async () => {
     const host = new WritingBalancer();
     host.drains = true;
     await editPools(host.context, planned(world));
     assert.deepEqual(
-      [host.done[0], host.done.at(-1), host.done.filter((what) => what.startsWith("replacing")).length],
+      [host.done[1], host.done.at(-1), host.done.filter((what) => what.startsWith("replacing")).length],
       ["draining 192.168.55.21:8443", "loading and proving haproxy", 1],
     );
   });

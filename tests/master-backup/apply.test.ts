@@ -358,6 +358,39 @@ describe("killed with -9 in the middle of the stream", () => {
   });
 });
 
+describe("unfinished files in the same folder", () => {
+  test("of this run stay, on the host and here; those of another run go", async () => {
+    const unfinished = (run: string): string[] => {
+      const stem = `etcd-snapshot-${name}-20261124-${run}`;
+      return [
+        ...[`${stem}.db.part`, `${stem}.work`].map((file) => join(there, name, file)),
+        ...[`${stem}.db.part`, `${stem}.db.age.part`, `${stem}.db.json.part`].map((file) => join(here, name, file)),
+      ];
+    };
+    const [own, others] = [unfinished("twin"), ["twin-2", "a-twin", "other"].flatMap(unfinished)];
+    for (const path of [...own, ...others]) {
+      mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      if (path.endsWith(".work")) mkdirSync(path);
+      else writeFileSync(path, "half");
+    }
+    assert.equal(await archiveState(await takeArchive(host, order("twin"))), "there");
+    assert.deepEqual([...own, ...others].filter(existsSync), own);
+    for (const path of own) rmSync(path, { recursive: true });
+  });
+
+  test("that an earlier try of the same archive left do not hinder it", async () => {
+    const stem = `${name}-20261124-again`;
+    mkdirSync(join(there, name, `${stem}.work`), { recursive: true, mode: 0o700 });
+    mkdirSync(join(here, name), { recursive: true, mode: 0o700 });
+    for (const folder of [there, here]) writeFileSync(join(folder, name, `${stem}.tar.gz.part`), "half");
+    assert.equal(await archiveState(await takeArchive(host, order("again"))), "there");
+    assert.deepEqual(
+      leftOf("again").filter((file) => /\.(part|work)$/.test(file)),
+      [],
+    );
+  });
+});
+
 describe("full disks", () => {
   const skip = process.getuid?.() === 0 ? false : "a small file system needs root";
   const small = (folder: string, mib: number) => {

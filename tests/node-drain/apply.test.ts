@@ -32,6 +32,7 @@ import {
   mastersOf,
   probed,
   removalPlanOf,
+  unreachable,
   withMaster,
 } from "../change/world.ts";
 
@@ -56,6 +57,8 @@ class Played {
   readonly told: string[] = [];
   readonly said: string[] = [];
   apiReady = true;
+  /** The controllers of the leaving master: whether they run, and whether they do once their manifest is back. */
+  controllers = { run: false, start: true };
   /** What `oc adm drain` does, given what ends its input. */
   drains: (ended: Promise<void>) => Promise<{ code: number; stdout: string }> = () => this.blocked();
   /** pulumi is gone; the lock is lost. */
@@ -117,7 +120,9 @@ class Played {
     if (what.startsWith("looking at")) return { code: 0, stdout: this.#balancer(name) };
     if (what.startsWith("looking for")) return { code: 0, stdout: "/etc/haproxy/haproxy.cfg" };
     if (what.startsWith("reading")) return { code: 0, stdout: "", bytes: this.#read(name) };
+    if (what === "asking who listens on port 8444") return { code: 0, stdout: this.controllers.run ? "4711\n" : "" };
     this.told.push(`${name}: ${what}`);
+    if (what === "moving controller.yaml back") this.controllers.run = this.controllers.start;
     if (what.startsWith("draining")) {
       assert.ok(typeof options.stdin === "function", "its input must stay open");
       const alive = options.stdin();
@@ -287,7 +292,7 @@ describe("a blocked drain, where everything is left", () => {
     );
     assert.match(
       message,
-      /^master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable, as openshift-masters:drain\.blocked \(leave\) says\.$/m,
+      /^master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable, as openshift-masters:drain\.blocked \(leave\) says; its controllers stay off\.$/m,
     );
     assert.match(
       message,
@@ -415,6 +420,22 @@ describe("a blocked drain, where what was taken is put back", () => {
         new RegExp(`${lb}: put master3 \\(backend atomic-openshift-api\\) .*systemctl reload haproxy`),
       );
     assert.match(named, /oc adm uncordon/);
+    assert.match(named, /master-3\.example\.com: controller\.yaml back from disabled\//);
+  });
+  it("its controllers are switched on, and that is said", async () => {
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.equal(playedCluster.told.at(-1), `${node}: moving controller.yaml back`);
+    assert.match(message, /^master-3\.example\.com runs its controllers again\.$/m);
+    assert.doesNotMatch(message, /by hand/);
+  });
+  it("controllers that do not start are not told as running", async () => {
+    playedCluster.controllers.start = false;
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.match(
+      message,
+      /^master-3\.example\.com does NOT run its controllers again: .*nothing listens on port 8444/m,
+    );
+    assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back/);
   });
   it("a Node that was unschedulable before this run stays so, and that is said", async () => {
     playedCluster.cordoned = true;
@@ -458,6 +479,11 @@ describe("a blocked drain, where what was taken is put back", () => {
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.equal(playedCluster.files.get(lb1), haproxyText(3, true));
     assert.match(message, /^lb-1\.example\.com: NOT put back: pulumi is gone/m);
+    assert.equal(playedCluster.controllers.run, false);
+    assert.match(
+      message,
+      /does NOT run its controllers again: pulumi is gone\. There, move controller\.yaml from \S+\/disabled back to \S+\/pods\.$/m,
+    );
   });
 });
 
@@ -482,5 +508,25 @@ describe("a Node is deleted only after its member is gone", () => {
     );
     assert.match(await failureInNoTime(() => deleteNode(context(silent), step)), /no master that stays could say/);
     assert.deepEqual(playedCluster.told, []);
+  });
+
+  describe("and then", () => {
+    const withoutMember = healthyWorld(3);
+    it("asked for at once, where its node service is proved off", async () => {
+      assert.equal(step.unstopped, undefined);
+      // nobody plays the clock: a wait would never end
+      await assert.rejects(deleteNode(context(withoutMember), step), /registered itself again/);
+    });
+    it("given the time to register again, where its host is given up as gone", async () => {
+      const gone = removalPlanOf(4, [3], [`host-gone:${node}`]);
+      const [unstopped] = planNodeRemoval(unreachable(gone.world, node), gone.change);
+      assert.ok(unstopped?.do === "delete-node" && unstopped.unstopped);
+      const began = Date.now();
+      assert.match(
+        await failureInNoTime(() => deleteNode(context(withoutMember), unstopped)),
+        /registered itself again/,
+      );
+      assert.ok(Date.now() - began >= 2000);
+    });
   });
 });

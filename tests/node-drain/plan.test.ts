@@ -313,7 +313,7 @@ describe("the plan of a drain", () => {
       "# 2 of them under the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be",
       "oc adm drain master-3.example.com --ignore-daemonsets --timeout=60s",
       "# if it is blocked after 60 s, nothing that comes later is done, etcd is not touched, and",
-      "#   master-3.example.com stays unschedulable and out of the pools (openshift-masters:drain.blocked is leave)",
+      "#   master-3.example.com stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)",
     ]);
   });
   it("what ended and would hold it up is deleted before, named with its command; running local data is not given up for it", () => {
@@ -369,6 +369,7 @@ describe("the plan of a drain", () => {
         (lb) =>
           `#   ${lb}: put master3 (backend atomic-openshift-api) of ${node} back where it stood; /usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg; systemctl reload haproxy; prove it UP`,
       ),
+      `#   ${node}: controller.yaml back from disabled/`,
     ]);
     assert.deepEqual([step.back?.hosts, step.back?.uncordon], [{ [node]: "192.168.55.21" }, true]);
   });
@@ -385,6 +386,7 @@ describe("the plan of a drain", () => {
         `#   ${node} stays unschedulable, as it is now`,
         `#   ${lb0}: put master3 (backend atomic-openshift-api) of ${node}`,
         `#   ${lb1}: put master3 (backend atomic-openshift-api) of ${node}`,
+        `#   ${node}: controller.yaml back from disabled/`,
       ],
     );
   });

@@ -87,13 +87,16 @@ while [ $# -gt 0 ]; do [ "$1" != -p ] || { shift; grep "^$1=" "$HERE/unit"; }; s
   }
 
   /**
-   * Time is played: it goes on when somebody sleeps, by whole seconds. `every` runs with each second that goes by,
-   * `$now` seconds after the begin.
+   * Time is played: it goes on when somebody sleeps, by whole seconds, so a fraction counts as one. `every` runs with
+   * each sleep, `$now` seconds after the begin.
    */
   clock(every = ":"): void {
     this.file("clock", "0");
     this.fake("date", 'echo $((1700000000 + $(cat "$HERE/clock")))');
-    this.fake("sleep", `now=$(($(cat "$HERE/clock") + $1)); echo $now >"$HERE/clock"; ${every}`);
+    this.fake(
+      "sleep",
+      `case $1 in *.*) set -- $((\${1%.*} + 1)) ;; esac; now=$(($(cat "$HERE/clock") + $1)); echo $now >"$HERE/clock"; ${every}`,
+    );
   }
   /**
    * haproxy's stats socket as a fake socat: orders are written to `orders`; `show stat` gives the file `stat`;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { endPage } from "../../providers/pages/end-page.ts";
-import { neverAgain, outlineOf } from "../../providers/pages/outline.ts";
+import { type PlannedPart, neverAgain, outlineOf } from "../../providers/pages/outline.ts";
 import { planPage } from "../../providers/pages/plan-page.ts";
 import { refusalPage } from "../../providers/pages/refusal-page.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
@@ -33,19 +33,20 @@ describe("the plan", () => {
     about 3 min · undone by putting the line back
 
   1 back up       4 masters, there and in ./backups                     5 s
-  2 snapshot      etcd, from master-2; /etc/etcd of each member        10 s
-  3 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s
-  4 drain         master-3: 1 pod moves: default/router-1-abcde        10 s
-  5 switch off    master-3: controllers, then API                      10 s
-  6 etcd          remove member ed4f0efd277d7599 (master-3)            25 s
-  7 restart API   master-1, master-2, master-0, one by one, out of     45 s
+  2 snapshot      etcd, from master-2; /etc/etcd of each member         5 s
+  3 controllers   master-3: off, until others lead                      5 s
+  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s
+  5 drain         master-3: 1 pod moves: default/router-1-abcde        10 s
+  6 switch off    master-3: its API                                     5 s
+  7 etcd          remove member ed4f0efd277d7599 (master-3)            25 s
+  8 restart API   master-1, master-2, master-0, one by one, out of     45 s
                   lb-0, lb-1 meanwhile
-  8 flannel       4 hosts: its etcd endpoints, restart without         40 s
+  9 flannel       4 hosts: its etcd endpoints, restart without         40 s
                   docker
-  9 endpoints     the kubernetes service names 3 masters                5 s
- 10 node          master-3: node service off, Node deleted             10 s
- 11 inventory     /srv/stack/hosts                                      5 s
- 12 report        Nodes and controllers; who still names master-3;     10 s
+ 10 endpoints     the kubernetes service names 3 masters                5 s
+ 11 node          master-3: node service off, Node deleted             10 s
+ 12 inventory     /srv/stack/hosts                                      5 s
+ 13 report        Nodes and controllers; who still names master-3;      5 s
                   credentials there
 
     left to you   /etc/hosts names master-3.example.com on 6 hosts
@@ -61,10 +62,10 @@ describe("the plan", () => {
       `Adopt 4 masters: nothing is changed but the backups
 
     4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready
-    about 15 s
+    about 5 s
 
   1 back up       4 masters, there and in ./backups                     5 s
-  2 snapshot      etcd, from master-3; /etc/etcd of each member        10 s
+  2 snapshot      etcd, from master-3; /etc/etcd of each member         5 s
 
     every file and command: --diff`,
     );
@@ -79,6 +80,21 @@ describe("the plan", () => {
       const seen = dead === undefined ? world : unreachable(world, master(dead));
       assert.equal(outlineOf(planOf(seen, change, mastersOf(count))).standing.split(" · ")[1], line);
     });
+  it("counts once the time that resources share", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const part = (type: string, seconds: number, beside?: string): PlannedPart => ({
+      type,
+      beside,
+      steps: [{ do: "restart-flannel", host: m3, title: String(seconds) }],
+    });
+    const secondsFor = (...parts: PlannedPart[]): number =>
+      outlineOf(planOf(world, change, mastersOf(4), { parts, secondsOf: ({ title }) => Number(title) })).seconds;
+    const pools = [4, 3, 5].map((seconds) => part("LoadBalancerPool", seconds, "Controllers"));
+    assert.equal(secondsFor(part("MasterBackup", 7), part("EtcdSnapshot", 2, "MasterBackup"), part("NodeDrain", 1)), 8);
+    assert.equal(secondsFor(...pools), 4 + 5);
+    assert.equal(secondsFor(part("Controllers", 6), ...pools), 4 + 5);
+    assert.equal(secondsFor(part("Controllers", 15), ...pools), 15);
+  });
   it("with nothing to do is one line", () =>
     assert.equal(
       planPage(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4))),

@@ -9,6 +9,7 @@ export function planOf(world: World, change: Change, before: Plan["before"], mor
   const { notes, routine = [], left = [] } = judge(world, change, before);
   const parts = declaredResources(change.settings).map(({ kind, inputs }) => ({
     type: kind.type,
+    beside: kind.beside,
     steps:
       kind.always === true && before !== undefined && Object.keys(change.leaves).length === 0
         ? []

@@ -67,6 +67,20 @@ suite("pulumi on PATH", () => {
   });
 });
 
+test("Node's options for the engine keep the user's, and preload what puts closures off, once", async (context) => {
+  const path = programs("bin", whole("v3.231.0"));
+  async function optionsAfter(NODE_OPTIONS: string): Promise<string> {
+    context.mock.property(process, "env", { ...process.env, NODE_OPTIONS });
+    const { env } = await findEngine({ path, download: never, build: never });
+    context.mock.restoreAll();
+    return env["NODE_OPTIONS"] ?? "";
+  }
+  const preload = `--require ${JSON.stringify(join(import.meta.dirname, "../../tools/lazy-closures.cjs"))}`;
+  assert.equal(await optionsAfter(""), preload);
+  assert.equal(await optionsAfter("--no-warnings"), `--no-warnings ${preload}`);
+  assert.equal(await optionsAfter(`--no-warnings ${preload}`), `--no-warnings ${preload}`);
+});
+
 suite("without one on PATH", () => {
   test("what an earlier run built is used and nothing is downloaded", async () => {
     const bin = programs("cache/openshift-masters/pulumi-3.255.0", whole("v3.255.0"));
@@ -117,7 +131,12 @@ suite("environment", () => {
     assert.ok(existsSync(join(second ?? "", "node")), second);
     assert.ok(existsSync(join(third ?? "", "pulumi-resource-pulumi-nodejs")), third);
     assert.deepEqual(rest, [bin]);
-    assert.deepEqual(Object.keys(env).sort(), ["NODE_COMPILE_CACHE", "PATH", "PULUMI_SKIP_UPDATE_CHECK"]);
+    assert.deepEqual(Object.keys(env).sort(), [
+      "NODE_COMPILE_CACHE",
+      "NODE_OPTIONS",
+      "PATH",
+      "PULUMI_SKIP_UPDATE_CHECK",
+    ]);
   });
 
   test("needs no dynamic provider on PATH for what was built: it is put beside it", async () => {

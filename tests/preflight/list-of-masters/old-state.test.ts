@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { clusterPlans } from "../../../providers/change/planner.ts";
 import type { World } from "../../../providers/change/world.ts";
+import { planControllers } from "../../../providers/controllers/plan.ts";
 import { planStaticPods } from "../../../providers/static-pods/plan.ts";
 import {
   changeWithout,
@@ -41,7 +42,7 @@ describe("it was retired since", () => {
   it("and answers: nothing is refused, and nothing is left to do", () => {
     assert.deepEqual(judge(retiredWorld, change, four).refusals, []);
     assert.deepEqual(
-      [...clusterPlans(change), planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
+      [...clusterPlans(change), planControllers, planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
       [],
     );
   });

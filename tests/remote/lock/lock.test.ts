@@ -71,6 +71,42 @@ const worked = async (n: number) =>
     })
   ).stdout;
 
+describe("for how long the lock was free", () => {
+  const onHost = (n: number, script: string): Promise<unknown> =>
+    masterHost(target(n)).run(script, { what: "preparing the lock's file", deadline: 60 });
+  const freedAgo = (n: number, seconds: number): Promise<unknown> =>
+    onHost(n, `touch -d @$(($(date +%s) - ${seconds})) ${lockPath}`);
+  async function freeForOn(...masters: readonly number[]): Promise<number> {
+    const lock = await lockAll(
+      masters.map((n) => masterHost(target(n))),
+      "a",
+      calm,
+    );
+    lock.release();
+    await Promise.all(masters.map(freeAt));
+    return lock.freeFor;
+  }
+
+  it("for ever where nobody has held it; after a run, since that run's end", async () => {
+    await onHost(0, `rm -f ${lockPath}`);
+    const began = Date.now();
+    assert.ok((await freeForOn(0)) >= Math.floor(began / 1000));
+    const free = await freeForOn(0);
+    assert.ok(free >= 0 && free <= (Date.now() - began) / 1000 + 1, `${free} s`);
+  });
+  it("as on the master where it was held last", async () => {
+    await freeForOn(0, 1);
+    await Promise.all([freedAgo(0, 7200), freedAgo(1, 3600)]);
+    const free = await freeForOn(0, 1);
+    assert.ok(free >= 3600 && free < 7200, `${free} s`);
+  });
+  it("not at all after a holder that was killed, whose line is still there", async () => {
+    await onHost(0, `echo 'run b; holder 4711 start 1' >${lockPath}`);
+    await freedAgo(0, 3600);
+    assert.equal(await freeForOn(0), 0);
+  });
+});
+
 describe("several runs at once", () => {
   it("exactly one of six works, whatever its order and its names; the others are told who it is", async () => {
     const all = [0, 1, 2].map((n) => target(n));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import fc from "fast-check";
-import { runConcurrently } from "../../../providers/remote/machine/concurrently.ts";
+import { runConcurrently, withWorkBeside } from "../../../providers/remote/machine/concurrently.ts";
 
 /** Work that takes some turns of the event loop; what is there tells how many run at once. */
 class Yard {
@@ -76,4 +76,32 @@ describe("pooled", () => {
   });
 
   it("nothing to do", async () => assert.deepEqual(await runConcurrently([], 3, () => Promise.resolve(1)), []));
+});
+
+describe("work beside other work", () => {
+  /** Both take so many turns; the work is 0, and what it begins is 1. */
+  const both = (yard: Yard, turns: readonly [number, number], failing: readonly number[] = []): Promise<void> =>
+    withWorkBeside(async (begin) => {
+      begin(async () => void (await yard.work(1, turns[1], failing.includes(1))));
+      await yard.work(0, turns[0], failing.includes(0));
+    });
+
+  it("runs at the same time, and is waited for", async () => {
+    const yard = new Yard();
+    await both(yard, [1, 9]);
+    assert.deepEqual([yard.most, yard.ended], [2, [0, 1]]);
+  });
+
+  for (const [failing, turns] of [
+    [0, [1, 9]],
+    [1, [9, 1]],
+  ] as const)
+    it(`the failure of ${failing} is told when the other has ended`, async () => {
+      const yard = new Yard();
+      await assert.rejects(both(yard, turns, [failing]), { message: `${failing} failed` });
+      assert.deepEqual(yard.ended, [failing, 1 - failing]);
+    });
+
+  it("both failures are one error", () =>
+    assert.rejects(both(new Yard(), [1, 9], [0, 1]), { name: "AggregateError", message: "0 failed\n1 failed" }));
 });

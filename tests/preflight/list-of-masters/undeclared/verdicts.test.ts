@@ -142,9 +142,11 @@ describe("every set of places that it is gone from", () => {
   const sets = Array.from({ length: 2 ** chainParts.length }, (_, bits) =>
     chainParts.filter((_part, n) => (bits >> n) & 1),
   );
-  /** The Node is cordoned, and the kubernetes service without it, where its API is off: 256 sets are enough. */
-  const goTogether = ["NodeDrain", "StaticPods", "ServiceEndpoints"];
-  const grid = sets.filter((done) => [0, 3].includes(goTogether.filter((part) => done.includes(part)).length));
+  /** Where its API is off, so are its controllers, the Node is cordoned, and the kubernetes service is without it. */
+  const goTogether = ["Controllers", "NodeDrain", "StaticPods", "ServiceEndpoints"];
+  const grid = sets.filter((done) =>
+    [0, goTogether.length].includes(goTogether.filter((part) => done.includes(part)).length),
+  );
   const counted = { leaves: 0, refused: 0, told: 0, nothing: 0 };
   for (const size of chainParts.keys())
     it(`${size} of ${chainParts.length}: it is finished as if nothing had happened, or refused and not touched`, () => {
@@ -174,10 +176,12 @@ describe("every set of places that it is gone from", () => {
   });
   it("most are finished", () => assert.ok(counted.leaves > 160, JSON.stringify(counted)));
 
+  /** Controllers that are off do not prove that anybody began to retire a master. */
+  const isWhole = (n: number): boolean => n <= chainParts.indexOf(pool0);
   for (const n of chainParts.keys())
-    it(`a run that was killed before ${chainParts[n] ?? ""}: ${n === 0 ? "nothing had begun" : "it is finished"}`, () => {
+    it(`a run that was killed before ${chainParts[n] ?? ""}: ${isWhole(n) ? "it is refused" : "it is finished"}`, () => {
       const verdict = only(adopted(chainParts.slice(0, n)));
-      assert.equal(verdict.says, n === 0 ? "refused" : "leaves", verdict.text);
+      assert.equal(verdict.says, isWhole(n) ? "refused" : "leaves", verdict.text);
     });
   for (const n of chainParts.keys())
     it(`the adoption is killed before ${chainParts[n] ?? ""}, over and over: the next one goes on`, () => {
@@ -194,7 +198,7 @@ describe("every set of places that it is gone from", () => {
 
 describe("what preview says", () => {
   it("of one that is half retired: what it is gone from, where it still is, with which address", () => {
-    const world = adopted([pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
+    const world = adopted(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     assert.deepEqual(undeclaredToVisit(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
       leaving(world),
@@ -307,7 +311,7 @@ describe("a master that was forgotten is never retired, whatever its state", () 
   });
 
   it("what could not be asked is not gone", () => {
-    const begun = after4([pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
+    const begun = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
     for (const world of [
       { ...begun.world, cluster: { unreachable: "refused" } },
       withCluster(begun.world, { unknown: ["nodes: timeout"], nodes: [] }),
@@ -333,7 +337,7 @@ describe("one that cannot be reached", () => {
       nodes: nodes.map((node) => (node.name === m3 ? { ...node, ready: false } : node)),
     }));
   const gone = adoption([`host-gone:${m3}`]);
-  for (const done of [[], [pool0], [pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
+  for (const done of [[], [pool0], ["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
     it(`gone from ${done.join() || "nothing"}: refused until it is acknowledged, then finished`, () => {
       const verdict = only(dead(done));
       assert.equal(verdict.says, "refused");
@@ -425,7 +429,7 @@ describe("what is no half retired master", () => {
 });
 
 describe("who it is", () => {
-  const begun = after4([pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
+  const begun = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
   const refused = (world: World, sentence: RegExp) => {
     const verdict = judgeUndeclared(seenBy({ ...begun, world }), adoption()).find(({ says }) => says === "refused");
     assert.match(verdict?.text ?? "nothing is refused", sentence);
@@ -523,7 +527,7 @@ describe("who it is", () => {
 describe("a state that does not know it", () => {
   const before = withRole(changeWithout(3, []).stays, "master");
   it("tells how it can be finished, and leaves it", () => {
-    const { world } = after4([pool0, pool1, "NodeDrain", "StaticPods"]);
+    const { world } = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods"]);
     const { notes, refusals } = judge(seenBy({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>

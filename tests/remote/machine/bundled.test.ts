@@ -1,0 +1,98 @@
+/** The program as one file: on a small checkout of its own, and as this checkout has it. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { resourceChain } from "../../../providers/chain.ts";
+import { loadBundled } from "../../../providers/remote/machine/bundled.ts";
+import { codeFolder } from "../../../providers/text/own-command.ts";
+
+describe("a small checkout", () => {
+  let root = "";
+  const cache = "node_modules/.cache/openshift-masters";
+  const write = (path: string, text: string): void => writeFileSync(join(root, path), text);
+  const setWord = (word: string): void => write("providers/word.ts", `export const word: string = "${word}";\n`);
+  const loadedWord = (): string => (loadBundled("components/entry.ts", root) as { word: string }).word;
+  const bundles = (): string[] => readdirSync(join(root, cache));
+
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), "bundled-"));
+    for (const folder of ["providers", "components", "node_modules"]) mkdirSync(join(root, folder));
+    symlinkSync(join(codeFolder, "node_modules/esbuild"), join(root, "node_modules/esbuild"));
+    write("package.json", '{ "type": "module" }');
+    write("package-lock.json", "{}");
+    write("components/entry.ts", 'export { word } from "../providers/word.ts";\n');
+    setWord("first");
+  });
+  afterEach(() => rmSync(root, { recursive: true }));
+
+  it("is bundled once, and the bundle is what is loaded", () => {
+    const loaded = loadBundled("components/entry.ts", root);
+    const [bundle = "", ...others] = bundles();
+    assert.match(bundle, /^entry\.[0-9a-f]{32}\.cjs$/);
+    assert.deepEqual([others, loadedWord()], [[], "first"]);
+    write(join(cache, bundle), "kept");
+    assert.equal(loadBundled("components/entry.ts", root), loaded);
+    assert.equal(readFileSync(join(root, cache, bundle), "utf8"), "kept");
+  });
+
+  it("an edited source gives the new behaviour; the old bundle goes, another entry's stays", () => {
+    loadBundled("providers/word.ts", root);
+    loadedWord();
+    const [old = "", other = ""] = bundles().toSorted();
+    setWord("other");
+    assert.equal(loadedWord(), "other");
+    assert.deepEqual([bundles().length, bundles().includes(old), bundles().includes(other)], [2, false, true]);
+  });
+
+  it("other versions of the packages make another bundle", () => {
+    loadedWord();
+    const before = bundles();
+    write("package-lock.json", '{ "version": "2" }');
+    loadedWord();
+    assert.notDeepEqual(bundles(), before);
+  });
+
+  it("its sources are used where the cache cannot be made", () => {
+    write("node_modules/.cache", "");
+    assert.equal(loadedWord(), "first");
+  });
+
+  it("and where there is no esbuild", () => {
+    rmSync(join(root, "node_modules/esbuild"));
+    assert.deepEqual([loadedWord(), bundles()], ["first", []]);
+  });
+
+  it("a fault in a source is told by Node, and no older bundle runs in its place", () => {
+    loadedWord();
+    write("components/entry.ts", 'export { word } from "../providers/missing.ts";\n');
+    assert.throws(loadedWord, /Cannot find module .*missing\.ts/);
+  });
+});
+
+describe("this checkout", () => {
+  it("has a provider of every type in its bundle", async () => {
+    const [bundled, sources] = await Promise.all([
+      import("../../../providers/runtime.ts"),
+      import("../../../providers/engine-providers.ts"),
+    ]);
+    assert.notEqual(bundled.providers, sources.providers, "no bundle was made");
+    assert.deepEqual(
+      Object.keys(bundled.providers),
+      resourceChain.map(({ type }) => type),
+    );
+  });
+
+  it("asks where it lies in one file only, and only in the way that a bundle answers", () => {
+    const uses = ["providers", "components"].flatMap((folder) =>
+      readdirSync(join(codeFolder, folder), { recursive: true, encoding: "utf8" })
+        .filter((name) => name.endsWith(".ts"))
+        .flatMap((name) => {
+          const text = readFileSync(join(codeFolder, folder, name), "utf8");
+          return (text.match(/(?<!")import\.meta(?:\.\w+)?/g) ?? []).map((use) => `${folder}/${name}: ${use}`);
+        }),
+    );
+    assert.deepEqual([...new Set(uses)], ["providers/text/own-command.ts: import.meta.filename"]);
+  });
+});

@@ -208,8 +208,8 @@ function objectFinding(mention: ObjectMention, plans: Plans): Finding {
             left: `\`oc get ${objectWords(mention).join(" ")}\`: the API there still runs, or its lease has not run out`,
           };
     if (key === "leader" || key === "holderIdentity")
-      return hasStep(plans, "StaticPods", (step) => step.do === "disable-manifest" && step.lease)
-        ? { fixedBy: "StaticPods" }
+      return hasStep(plans, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
+        ? { fixedBy: "Controllers" }
         : {
             left: "it runs out by itself within a minute and another host takes it; if it does not, nobody runs what it stands for: look at the controllers' logs of the masters that stay",
           };

@@ -129,8 +129,8 @@ describe("a healthy cluster that loses master-3", () => {
       "master-2 /etc/origin/master/master.env:3 → MasterConfig",
       "node-0 /etc/sysconfig/flanneld:2 → FlannelNetwork",
       "the cluster Endpoints default/kubernetes (addresses) → ServiceEndpoints",
-      "the cluster Lease kube-system/kube-controller-manager (holderIdentity) → StaticPods",
-      "the cluster ConfigMap kube-system/openshift-master-controllers (leader) → StaticPods",
+      "the cluster Lease kube-system/kube-controller-manager (holderIdentity) → Controllers",
+      "the cluster ConfigMap kube-system/openshift-master-controllers (leader) → Controllers",
       `the cluster Node ${m3} → NodeRemoval`,
     ])
       assert.ok(messages.includes(line), `${line}\nis not among\n${messages.join("\n")}`);

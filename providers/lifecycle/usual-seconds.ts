@@ -8,20 +8,21 @@ import type { RecordEntry } from "../remote/record/entries.ts";
 /** Bytes of the transcript's end that are read. */
 const mostTranscript = 2 ** 21;
 
-/** Measured on the lab; what is not here takes a second. */
-const measuredSeconds: Partial<Record<Step["do"], number>> = {
-  backup: 6,
-  snapshot: 10,
+/** Measured on the lab; what is not here takes a second. `leases`: controllers go off, until others lead. */
+const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
+  backup: 4,
+  snapshot: 6,
   "hand-over": 4,
-  balance: 5,
+  balance: 7,
   "put-back": 3,
-  "delete-finished": 4,
-  drain: 8,
+  "delete-finished": 2,
+  drain: 5,
   "drain-node": 12,
   scale: 4,
-  "disable-manifest": 11,
+  leases: 18,
+  "disable-manifest": 3,
   "stop-leader": 10,
-  "remove-member": 8,
+  "remove-member": 6,
   "join-member": 20,
   "restore-credentials": 3,
   "restore-master": 8,
@@ -29,11 +30,11 @@ const measuredSeconds: Partial<Record<Step["do"], number>> = {
   "remove-lost-member": 8,
   "enable-manifest": 12,
   "restore-node": 5,
-  "restart-master": 20,
-  "restart-flannel": 2,
+  "restart-master": 17,
+  "restart-flannel": 1,
   "await-endpoints": 5,
-  "delete-node": 6,
-  "prove-cluster": 12,
+  "delete-node": 2,
+  "prove-cluster": 4,
 };
 
 /** @param archive folder that holds the transcript */
@@ -41,16 +42,20 @@ export async function usualSeconds(archive: string): Promise<(step: Step) => num
   const times = new Map<string, number[]>();
   for (const line of (await endOfTranscript(join(archive, "transcript.jsonl"))).split("\n")) {
     const entry = doneStepOn(line);
-    if (entry !== undefined) times.set(entry.does, [...(times.get(entry.does) ?? []), entry.seconds]);
+    if (entry !== undefined) times.set(entry.kind, [...(times.get(entry.kind) ?? []), entry.seconds]);
   }
-  return (step) => median(times.get(step.do) ?? []) ?? measuredSeconds[step.do] ?? 1;
+  return (step) => {
+    const kind = step.do === "disable-manifest" && step.lease ? "leases" : step.do;
+    return median(times.get(kind) ?? []) ?? measuredSeconds[kind] ?? 1;
+  };
 }
 
-function doneStepOn(line: string): { does: string; seconds: number } | undefined {
+function doneStepOn(line: string): { kind: string; seconds: number } | undefined {
   if (!line.includes('"kind":"step"') || !line.includes('"result":"done"')) return undefined;
   try {
     const entry = JSON.parse(line) as RecordEntry;
-    return entry.kind === "step" && entry.state === "end" ? entry : undefined;
+    if (entry.kind !== "step" || entry.state !== "end") return undefined;
+    return { kind: entry.resource === "Controllers" ? "leases" : entry.does, seconds: entry.seconds };
   } catch {
     return undefined;
   }

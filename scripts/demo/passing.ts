@@ -2,7 +2,7 @@
 import { roundDuration } from "../../providers/pages/layout.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 
-/** `  3 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s` */
+/** `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s` */
 const estimated = /^( +\d+ .*?)( +\d+ (?:s|min))$/;
 
 interface PlanPart {
@@ -16,6 +16,8 @@ export class PlanProgress {
   readonly #parts: ReadonlyMap<string, PlanPart>;
   readonly #width: number;
   readonly #write: (text: string) => unknown;
+  /** Parts that have begun and whose lines are not ended for good, in that order. */
+  readonly #begun = new Set<PlanPart>();
   /** Its line has no end yet. */
   #now: PlanPart | undefined;
 
@@ -36,19 +38,16 @@ export class PlanProgress {
     this.#write = write;
   }
 
-  /** A line is written as its part begins, and ended with its last resource. */
+  /** A line is written as its part begins, and ended with its last resource; one that runs beside it comes after it. */
   take({ type, isDone, seconds }: ResourceRow): void {
     const part = this.#parts.get(type);
     if (part === undefined || part.left === 0) return;
-    if (part !== this.#now) {
-      this.stop();
-      this.#now = part;
-      this.#write(part.text);
+    this.#begun.add(part);
+    if (isDone) {
+      part.seconds += seconds;
+      part.left -= 1;
     }
-    if (!isDone) return;
-    part.seconds += seconds;
-    part.left -= 1;
-    if (part.left === 0) this.#end(roundDuration(part.seconds));
+    this.#tell();
   }
 
   /** Something else is written in between: the line of the part that is under way comes again when it goes on. */
@@ -59,7 +58,19 @@ export class PlanProgress {
 
   /** Nothing more comes: a part that is under way has not ended well. */
   stop(): void {
-    if (this.#now !== undefined) this.#end("not done");
+    if (this.#now !== undefined) this.#tell("not done");
+  }
+
+  /** @param instead ends the line of a part that is under way; without it, that line stays open */
+  #tell(instead?: string): void {
+    for (const part of this.#begun) {
+      if (part !== this.#now) this.#write(part.text);
+      this.#now = part;
+      const how = part.left === 0 ? roundDuration(part.seconds) : instead;
+      if (how === undefined) return;
+      this.#begun.delete(part);
+      this.#end(how);
+    }
   }
 
   #end(how: string): void {

@@ -71,7 +71,9 @@ it("the sessions in both, the proof of the others and what is done meanwhile go 
     return allHaveBegun;
   };
   haproxies.answers = (name, what) => waits(`${name} ${what}`);
-  await haproxies.takeOut(async () => void (await waits("meanwhile")));
+  await haproxies.takeOut(async () => {
+    await waits("meanwhile");
+  });
   assert.equal(together.size, 0);
   assert.deepEqual(
     haproxies.told.filter(({ name }) => name === lb0).map(({ what }) => what.replace(/^replacing.*/, "replacing")),

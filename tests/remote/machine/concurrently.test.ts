@@ -82,7 +82,9 @@ describe("work beside other work", () => {
   /** Both take so many turns; the work is 0, and what it begins is 1. */
   const both = (yard: Yard, turns: readonly [number, number], failing: readonly number[] = []): Promise<void> =>
     withWorkBeside(async (begin) => {
-      begin(async () => void (await yard.work(1, turns[1], failing.includes(1))));
+      begin(async () => {
+        await yard.work(1, turns[1], failing.includes(1));
+      });
       await yard.work(0, turns[0], failing.includes(0));
     });
 

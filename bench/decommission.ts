@@ -34,7 +34,7 @@ import { Failed } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { carefulSteps } from "./by-hand-careful.ts";
 import { firstMaster, type ManualSteps, quickSteps, vendorSteps } from "./by-hand.ts";
-import { type SecondsSpent, secondsSpentIn } from "./seconds-spent.ts";
+import { type SecondsSpent, secondsSpentIn } from "../tools/seconds-spent.ts";
 
 /** Data for the lab's etcd, until each member holds as much as one of a large cluster. */
 const clients = 32;

@@ -20,6 +20,6 @@ const current = (): Session => {
   return session;
 };
 
-export const providers: Readonly<Record<string, pulumi.dynamic.ResourceProvider>> = Object.fromEntries(
+export const providersByType: Readonly<Record<string, pulumi.dynamic.ResourceProvider>> = Object.fromEntries(
   resourceChain.map((kind) => [kind.type, { configure, ...engineProvider(kind, current) }]),
 );

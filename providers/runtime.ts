@@ -2,4 +2,4 @@
 import type * as engineProviders from "./engine-providers.ts";
 import { loadBundled } from "./remote/machine/bundled.ts";
 
-export const { providers } = loadBundled("providers/engine-providers.ts") as typeof engineProviders;
+export const { providersByType: providers } = loadBundled("providers/engine-providers.ts") as typeof engineProviders;

@@ -157,13 +157,13 @@ function engineEnvironment(bin: string, path: string): Record<string, string> {
     PATH: [...folders, path].join(delimiter),
     PULUMI_SKIP_UPDATE_CHECK: "1",
     NODE_COMPILE_CACHE: compiledModules(),
-    NODE_OPTIONS: withLazyClosures(process.env["NODE_OPTIONS"] ?? ""),
+    NODE_OPTIONS: withQuickerSdk(process.env["NODE_OPTIONS"] ?? ""),
   };
 }
 
 /** Node's options, with what lets Pulumi's SDK start in half the time. */
-function withLazyClosures(options: string): string {
-  const preload = `--require ${JSON.stringify(fileURLToPath(new URL("lazy-closures.cjs", import.meta.url)))}`;
+function withQuickerSdk(options: string): string {
+  const preload = `--require ${JSON.stringify(fileURLToPath(new URL("quicker-sdk.cjs", import.meta.url)))}`;
   return options.includes(preload) ? options : `${options} ${preload}`.trim();
 }
 

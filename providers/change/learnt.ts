@@ -13,7 +13,7 @@ export interface LearntFacts {
   readonly lines: Readonly<Record<string, KnownLines>>;
   /** The cluster as it was seen first. */
   readonly before: ClusterBefore;
-  /** Node → when its kubelet had been heard last, as the cluster told it right after the last API restarted. */
+  /** Node → when its kubelet had been heard last, as the cluster told it after the last restart of API or flanneld. */
   readonly heard: Readonly<Record<string, number>>;
   /** Resources that were checked, by their labels. */
   readonly checked: readonly string[];

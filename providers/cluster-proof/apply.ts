@@ -11,8 +11,10 @@ import { type Trouble, addAnswer, noProgress, troublesOf } from "./troubles.ts";
 /** Seconds between two questions: leases are renewed every 2, kubelets are heard every 10. */
 const secondsBetweenAnswers = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
 
-/** Right after the last restart: whoever is heard from now on is proved, and the proof need not wait for it later. */
-export async function noteHeartbeats(context: StepContext, host: string): Promise<void> {
+/** For when nothing is restarted any more: whoever is heard from then on is proved, so the proof waits less. */
+export async function noteHeartbeats(context: StepContext): Promise<void> {
+  const [host] = stayingMasters(context.change);
+  if (host === undefined || Object.keys(context.session.learnt.heard).length > 0) return;
   context.session.learn({ heard: addAnswer(noProgress, await askForProof(context, host), 0).first });
 }
 

@@ -34,7 +34,7 @@ import {
   textMapIn,
   withoutHosts,
 } from "./change-from-inputs.ts";
-import { requireWholeRun } from "./declared-resources.ts";
+import { requireWholeRun, waitingOrder } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
   addToRetirements,
@@ -130,7 +130,7 @@ export class Lifecycle {
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
       if (this.#isLast && preview === true) {
-        const refusal = await this.#pages.showPlan(world, change, before);
+        const refusal = await this.#pages.showPlan(world, change, before, [...waitingOrder(session.settings).keys()]);
         if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
       } else if (this.#isLast && !this.differs(olds, inputs)) await this.#pages.showEnd(world, change, before);
       const files = shownFiles(isDue ? steps : []);

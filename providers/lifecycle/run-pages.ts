@@ -27,7 +27,6 @@ import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
 import type { Refusal } from "../text/refusal.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
-import { waitingOrder } from "./declared-resources.ts";
 import { EngineLog, withLabel } from "./engine-log.ts";
 import { usualSeconds } from "./usual-seconds.ts";
 
@@ -112,11 +111,19 @@ export class RunPages {
     if (this.log.hasEngine && this.log.command.refreshes) await this.log.page(this.#drift.splice(0).join("\n"));
   }
 
-  /** Called after the last resource of a preview. @returns a refusal if the plan is not the approved one */
-  async showPlan(world: World, change: Change, before: HostAddresses | undefined): Promise<Refusal | undefined> {
+  /**
+   * Called after the last resource of a preview.
+   * @param labels of all resources, in the chain's order
+   * @returns a refusal if the plan is not the approved one
+   */
+  async showPlan(
+    world: World,
+    change: Change,
+    before: HostAddresses | undefined,
+    labels: readonly string[],
+  ): Promise<Refusal | undefined> {
     if (!this.log.hasEngine) return undefined;
     // resources that run at the same time are checked in any order
-    const labels = [...waitingOrder(change.settings).keys()];
     const inOrder = <T extends { readonly label: string }>(some: readonly T[]): T[] =>
       some.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
     const parts = inOrder(this.#parts).filter(({ due }) => due);

@@ -8,7 +8,6 @@ import {
   waitForAnswer,
 } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { noteHeartbeats } from "../cluster-proof/apply.ts";
 import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-out-of-service.ts";
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import { leasesProbe } from "../openshift/cluster/probe.ts";
@@ -18,7 +17,6 @@ import type { HostIdentity } from "../openshift/host/identity.ts";
 import { apiPortShell } from "../openshift/host/probe.ts";
 import { stayingMasters } from "../openshift/host/roles.ts";
 import { redact } from "../remote/host/errors.ts";
-import { withWorkBeside } from "../remote/machine/concurrently.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { quote } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -45,10 +43,7 @@ export async function restartMaster(context: StepContext, step: Step<"restart-ma
   await permitChange(context);
   await withdrawEndpoint(context, step.host);
   await restartApi(context, step.host, step.port);
-  await withWorkBeside(async (begin) => {
-    if (step.isLast) begin(() => noteHeartbeats(context, step.host));
-    await putBackInAllPools(context, step.balancers, step.node);
-  });
+  await putBackInAllPools(context, step.balancers, step.node);
 }
 
 /** Never two APIs away: those of all other staying masters must be ready before this one restarts. */

@@ -40,8 +40,6 @@ declare module "../change/step.ts" {
       readonly port: number;
       /** It is taken out of these while its API restarts. */
       readonly balancers: readonly string[];
-      /** No API restarts after it. */
-      readonly isLast?: true;
     };
   }
 }
@@ -90,7 +88,7 @@ export const planMasterConfig: Planner = (world, change) => {
       node,
       port: facts.apiPort,
       balancers: around,
-      ...(host === masters.at(-1) && { isLast: true }),
+
       title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
       commands: [
         ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),

@@ -10,7 +10,7 @@ import {
 import type { Step } from "../change/step.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../master-config/apply-restart-api.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
-import { masterPaths } from "../openshift/host/paths.ts";
+import { moveManifestBack } from "../static-pods/apply.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 import { prepareFirstStart } from "./new-machine/apply.ts";
@@ -29,14 +29,9 @@ export async function startNodeService(
 }
 
 /** Waits until the port is listened on, and an API until it is ready too. */
-export async function enableManifest(
-  context: StepContext,
-  step: Pick<Step<"enable-manifest">, "host" | "manifest" | "port">,
-): Promise<void> {
+export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
   const { host, manifest, port } = step;
-  const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
-  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
-  await hostOfChange(context, host).run(script, { what: `moving ${manifest} back`, deadline: 30 });
+  await moveManifestBack(context, host, manifest);
   const isApi = manifest === "apiserver.yaml";
   const logs = `\`master-logs ${isApi ? "api api" : "controllers controllers"}\` there tells why not`;
   await waitForAnswer(

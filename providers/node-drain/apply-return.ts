@@ -2,10 +2,10 @@
 import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
-import { enableManifest } from "../master-return/apply.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { asMasters, stayingMasters } from "../openshift/host/roles.ts";
+import { moveManifestBack, waitForPort } from "../static-pods/apply.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { messageOf } from "../text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
@@ -74,7 +74,8 @@ async function returnToBalancer(
 async function switchControllersOn(context: StepContext, host: string): Promise<ReturnOutcome> {
   try {
     await permitChange(context);
-    await enableManifest(context, { host, ...controllersPod });
+    await moveManifestBack(context, host, controllersPod.manifest);
+    await waitForPort(context, host, controllersPod.port, "open");
     return { done: true, says: `${host} runs its controllers again.` };
   } catch (error) {
     const by = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;

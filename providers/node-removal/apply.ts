@@ -1,10 +1,12 @@
 /** The Node of a leaving host is deleted, and stays away. */
-import { type StepContext, hostOfChange, lookAtCluster, ocAsAdmin } from "../change/apply-context.ts";
+import { disableService, hostOfChange, lookAtCluster, ocAsAdmin, type StepContext } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
+import { noteHeartbeats } from "../cluster-proof/apply.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
+import { withWorkBeside } from "../remote/machine/concurrently.ts";
 
 /** A host's Node must outlive its etcd member: a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
@@ -18,6 +20,13 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
       `the Node ${node} is not deleted: ${view.host} says that it is still the etcd member ${member.id}; run \`pulumi up\` again, which removes that first`,
     );
 }
+
+/** The first step behind all restarts, so the kubelets that stay are listened to from now on. */
+export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
+  withWorkBeside(async (begin) => {
+    begin(() => noteHeartbeats(context));
+    await disableService(context, host, unit);
+  });
 
 /** That of a master only after its member is gone. */
 export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {

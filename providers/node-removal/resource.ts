@@ -2,10 +2,9 @@
  * The Node objects: a leaving host's node service is stopped and disabled, a leaving node's flanneld too; then its Node
  * is deleted, and proved to stay away. delete forgets.
  */
-import { disableService } from "../change/apply-context.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { hostsInBrief } from "../pages/outline.ts";
-import { deleteNode } from "./apply.ts";
+import { deleteNode, stopNodeService } from "./apply.ts";
 import { planNodeRemoval } from "./plan.ts";
 
 export const nodeRemoval = {
@@ -22,7 +21,7 @@ export const nodeRemoval = {
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {
-    "stop-node-service": { apply: (context, { host, unit }) => disableService(context, host, unit), changes: "host" },
+    "stop-node-service": { apply: stopNodeService, changes: "host" },
     "delete-node": { apply: deleteNode, changes: "cluster" },
   },
 } satisfies ResourceKind;

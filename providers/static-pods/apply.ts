@@ -1,4 +1,4 @@
-/** Static pods go off: the manifest is moved away. */
+/** Static pods go off and on: the manifest is moved away, and back. */
 import { askForOutput, hostOfChange, shortPause, type StepContext, waitForAnswer } from "../change/apply-context.ts";
 import { withDeclaredNames } from "../change/host-names.ts";
 import type { Step } from "../change/step.ts";
@@ -31,19 +31,29 @@ export async function disableManifest(
   await waitUntilClosed(context, name, port);
 }
 
-export async function waitUntilClosed(context: StepContext, name: string, port: number): Promise<void> {
+export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
+  const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
+  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
+  await hostOfChange(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
+}
+
+export const waitUntilClosed = (context: StepContext, name: string, port: number): Promise<void> =>
+  waitForPort(context, name, port, "closed");
+
+export async function waitForPort(
+  context: StepContext,
+  name: string,
+  port: number,
+  wanted: "open" | "closed",
+): Promise<void> {
   const host = hostOfChange(context, name);
-  await waitForAnswer(
-    context,
-    `${name}: port ${port} closed`,
-    120,
-    async () => {
-      const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
-      const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
-      return stdout.trim() === "" ? { done: true } : { seen: "still listening" };
-    },
-    shortPause,
-  );
+  const ask = async (): Promise<{ done: true } | { seen: string }> => {
+    const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
+    const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
+    const isOpen = stdout.trim() !== "";
+    return isOpen === (wanted === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
+  };
+  await waitForAnswer(context, `${name}: port ${port} ${wanted}`, 120, ask, shortPause);
 }
 
 /** Controllers and API off on the leaving host; with `lease`, until other masters hold the controllers' leases. */

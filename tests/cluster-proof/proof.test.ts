@@ -57,7 +57,7 @@ class Cluster {
       },
     });
     const learn = (more: Partial<LearntFacts>): void => void (this.learnt = { ...this.learnt, ...more });
-    const session = { host, learn } as unknown as StepContext["session"];
+    const session = { host, learn, learnt: this.learnt } as unknown as StepContext["session"];
     return { session, change, learnt: { ...this.learnt, before: this.before }, say: (text) => this.said.push(text) };
   }
 
@@ -118,19 +118,19 @@ describe("all is well", () => {
 
 describe("heartbeats that were noted after the last restart", () => {
   it("spare the wait for a further one where each Node was heard since", async () => {
-    await noteHeartbeats(cluster.context, master(0));
+    await noteHeartbeats(cluster.context);
     mock.timers.tick(10_000);
     assert.deepEqual(await cluster.proved(), []);
     assert.ok(secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
   });
   it("prove nothing by themselves", async () => {
     cluster.node = (name) => `${name}|True|${name === master(2) ? time(0) : beat()}||\n`;
-    await noteHeartbeats(cluster.context, master(0));
+    await noteHeartbeats(cluster.context);
     assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
   });
   it("are none where the cluster did not answer, and the proof waits as without them", async () => {
     cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1] });
-    await noteHeartbeats(cluster.context, master(0));
+    await noteHeartbeats(cluster.context);
     cluster.parts = () => ({});
     mock.timers.tick(10_000);
     assert.deepEqual(await cluster.proved(), []);

@@ -502,7 +502,8 @@ test("… and showed each step once, then what was done and what is left to a pe
   assert.equal(lines[1], "3 of 3 masters ready, etcd 3 of 3 healthy, 3 of 3 nodes ready");
   const all = lines.join(" ");
   for (const part of [
-    / backups +\//,
+    // with --all the earlier run took the backups
+    ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
     / left to you +\/etc\/hosts:\d/,
     / destroy \d+ credentials there that still open the cluster: `pulumi stack output report` has the commands$/,
   ])

@@ -125,7 +125,10 @@ it("the plan, its details and its hash are the same in whichever order the resou
       pages.planned(kind, label, steps, true);
       for (const { title } of steps) pages.detail(label, title);
     }
-    assert.equal(await pages.showPlan(world, change, mastersOf(4)), undefined);
+    assert.equal(
+      await pages.showPlan(world, change, mastersOf(4), [...waitingOrder(change.settings).keys()]),
+      undefined,
+    );
     return shown;
   }
   const inOrder = await pageAfter(resources);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
-import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.ts";
+import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { restartMaster } from "../../providers/master-config/apply-restart-api.ts";
 import { planMasterConfig } from "../../providers/master-config/plan.ts";
@@ -20,7 +20,6 @@ const startingApi: ApiState = ["200", "not yet 500"];
 const newApi: ApiState = ["200", "ok 200"];
 
 class RestartedApi {
-  readonly learnt: Partial<LearntFacts>[] = [];
   /** Seconds after the restart at which the API was asked for its listener. */
   readonly listenerAskedAt: number[] = [];
   readonly #states: readonly ApiState[];
@@ -39,7 +38,6 @@ class RestartedApi {
     const session = {
       host: (name: string, address: string) => ({ name, address, ask: run, run }),
       permit: () => Promise.resolve(),
-      learn: (facts: Partial<LearntFacts>) => this.learnt.push(facts),
     } as unknown as StepContext["session"];
     return restartMaster({ session, change, learnt: nothingLearnt, say: () => undefined }, { ...step, balancers: [] });
   }
@@ -58,7 +56,6 @@ class RestartedApi {
     return probed({
       leaders: [leaders.map((name) => `${name}|${lease}\n`).join(""), 0],
       leases: ["none", 1],
-      nodes: [`${master(0)}|True|${now}||\n`, 0],
     });
   }
 }
@@ -83,14 +80,4 @@ it("a new process that ends again is missed", async () => {
   const api = new RestartedApi(startingApi, noApi, ["300", "ok 200"]);
   assert.equal(await withPlayedClock(() => api.restart()), undefined);
   assert.ok(api.listenerAskedAt.some((seconds) => seconds >= 20));
-});
-
-it("heartbeats are noted after the last restart, and after no other", async () => {
-  const noted: string[][] = [];
-  for (const step of plannedRestarts) {
-    const api = new RestartedApi(newApi);
-    assert.equal(await withPlayedClock(() => api.restart(step)), undefined);
-    noted.push(api.learnt.flatMap(({ heard = {} }) => Object.keys(heard)));
-  }
-  assert.deepEqual(noted, [[], [], [master(0)]]);
 });

@@ -120,7 +120,7 @@ class Played {
     if (what.startsWith("looking at")) return { code: 0, stdout: this.#balancer(name) };
     if (what.startsWith("looking for")) return { code: 0, stdout: "/etc/haproxy/haproxy.cfg" };
     if (what.startsWith("reading")) return { code: 0, stdout: "", bytes: this.#read(name) };
-    if (what === "asking who listens on port 8444") return { code: 0, stdout: this.controllers.run ? "4711\n" : "" };
+    if (what === "asking for port 8444") return { code: 0, stdout: this.controllers.run ? "LISTEN\n" : "" };
     this.told.push(`${name}: ${what}`);
     if (what === "moving controller.yaml back") this.controllers.run = this.controllers.start;
     if (what.startsWith("draining")) {
@@ -433,7 +433,7 @@ describe("a blocked drain, where what was taken is put back", () => {
     const message = await failureInNoTime(() => carriedOut(playedCluster, of));
     assert.match(
       message,
-      /^master-3\.example\.com does NOT run its controllers again: .*nothing listens on port 8444/m,
+      /^master-3\.example\.com does NOT run its controllers again: .*port 8444 open: .*nothing listens/m,
     );
     assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back/);
   });

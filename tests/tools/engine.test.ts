@@ -75,7 +75,7 @@ test("Node's options for the engine keep the user's, and preload what puts closu
     context.mock.restoreAll();
     return env["NODE_OPTIONS"] ?? "";
   }
-  const preload = `--require ${JSON.stringify(join(import.meta.dirname, "../../tools/lazy-closures.cjs"))}`;
+  const preload = `--require ${JSON.stringify(join(import.meta.dirname, "../../tools/quicker-sdk.cjs"))}`;
   assert.equal(await optionsAfter(""), preload);
   assert.equal(await optionsAfter("--no-warnings"), `--no-warnings ${preload}`);
   assert.equal(await optionsAfter(`--no-warnings ${preload}`), `--no-warnings ${preload}`);

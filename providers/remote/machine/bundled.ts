@@ -10,13 +10,14 @@ import type * as esbuild from "esbuild";
 import { codeFolder, isCheckout } from "../../text/own-command.ts";
 
 /**
- * A module of this program. Its sources themselves where no bundle can be made or kept.
+ * A module of this program. Where no bundle can be made or kept, its sources, through a `.mjs` of the same name if any.
  * @param entry its source, from the root of the checkout
  */
 export function loadBundled(entry: string, root = codeFolder): unknown {
   const load = createRequire(join(root, "package.json"));
   if (!isCheckout) return load(join(root, entry.replace(/\.ts$/, ".js")));
-  return load(keptBundle(entry, root) ?? join(root, entry));
+  const forRequire = join(root, entry.replace(/\.ts$/, ".mjs"));
+  return load(keptBundle(entry, root) ?? (existsSync(forRequire) ? forRequire : join(root, entry)));
 }
 
 function keptBundle(entry: string, root: string): string | undefined {

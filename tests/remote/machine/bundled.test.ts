@@ -1,5 +1,6 @@
 /** The program as one file: on a small checkout of its own, and as this checkout has it. */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -77,11 +78,18 @@ describe("this checkout", () => {
       import("../../../providers/runtime.ts"),
       import("../../../providers/engine-providers.ts"),
     ]);
-    assert.notEqual(bundled.providers, sources.providers, "no bundle was made");
+    assert.notEqual(bundled.providers, sources.providersByType, "no bundle was made");
     assert.deepEqual(
       Object.keys(bundled.providers),
       resourceChain.map(({ type }) => type),
     );
+  });
+
+  it("can be required from its sources where the engine has set up ts-node", () => {
+    const script = `require.extensions[".ts"] = () => { throw new Error("ts-node"); };
+console.log(typeof require("./components/control-plane.mjs").ControlPlane);`;
+    const words = ["--no-warnings", "--input-type=commonjs", "-e", script];
+    assert.equal(execFileSync(process.execPath, words, { cwd: codeFolder, encoding: "utf8" }), "function\n");
   });
 
   it("asks where it lies in one file only, and only in the way that a bundle answers", () => {

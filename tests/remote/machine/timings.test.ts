@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, it, mock } from "node:test";
-import { secondsSpentIn } from "../../../bench/seconds-spent.ts";
+import { secondsSpentIn } from "../../../tools/seconds-spent.ts";
 import { type Timing, timingsVariable, withTiming } from "../../../providers/remote/machine/timings.ts";
 
 let [folder, file] = ["", ""];

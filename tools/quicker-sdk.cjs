@@ -1,8 +1,12 @@
-// Preloaded into the processes that the engine starts. Pulumi's SDK loads TypeScript and npm at once, half of its
-// start, for three functions that serialize closures; this program calls none. Here they are loaded when first called.
-// With an SDK that asks for them otherwise, nothing is put off.
+// Preloaded into the processes that the engine starts, so that Pulumi's SDK does not load what this program never uses.
 const Module = require("node:module");
+const { dirname } = require("node:path");
 
+// A checkout says `typescript: false`, which the language host that is built from Go's modules is too old to hear.
+if (process.cwd() === dirname(module.path)) delete process.env.PULUMI_NODEJS_TYPESCRIPT;
+
+// TypeScript and npm, half of the SDK's start, serve three functions that serialize closures: here they are loaded when
+// one is first called. With an SDK that asks for them otherwise, nothing is put off.
 const functionsOf = new Map([
   ["./closure/serializeClosure", ["serializeFunction", "serializeFunctionAsync"]],
   ["./closure/codePaths", ["computeCodePaths"]],

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 const checkout = join(import.meta.dirname, "../..");
-const preloaded = ["--require", join(checkout, "tools/lazy-closures.cjs")];
+const preloaded = ["--require", join(checkout, "tools/quicker-sdk.cjs")];
 
 /** What an expression gives once the SDK is loaded as `pulumi`. */
 function withSdk(options: readonly string[], expression: string): unknown {

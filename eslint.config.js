@@ -10,7 +10,10 @@ const effectful = [
   "providers/chain.ts",
 ];
 /** What the engine is told, and how it calls. */
-const engineSide = ["providers/{dynamic,runtime,engine-providers}.ts", "providers/lifecycle/{plan-apply-resume,provider}.ts"];
+const engineSide = [
+  "providers/{dynamic,runtime,engine-providers}.ts",
+  "providers/lifecycle/{plan-apply-resume,provider}.ts",
+];
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",

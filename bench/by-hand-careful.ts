@@ -82,12 +82,15 @@ export function carefulSteps(masters: number): ManualSteps {
   const restart = (host: string): ManualSteps => [
     [
       "out of the pools",
-      () => onEveryBalancer((one) => `${switchServer(one, host, "drain")}\n${sessionsScript(everyHost[host] ?? "")}`),
+      () =>
+        onEveryBalancer(
+          (balancer) => `${switchServer(balancer, host, "drain")}\n${sessionsScript(everyHost[host] ?? "")}`,
+        ),
     ],
     ["restart API", () => runOnHost(host, restartApiScript)],
     [
       "into the pools",
-      () => onEveryBalancer((one) => `${switchServer(one, host, "ready")}\n${serversUpScript([host])}`),
+      () => onEveryBalancer((balancer) => `${switchServer(balancer, host, "ready")}\n${serversUpScript([host])}`),
     ],
   ];
   return [

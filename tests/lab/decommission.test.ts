@@ -700,7 +700,9 @@ test("… the record tells the run, who, and every step: beside the backups, and
     assert.doesNotMatch(output, /LABCANARY|PRIVATE KEY/);
     const lines = output.trim().split("\n");
     const entries = lines.map((line) => JSON.parse(line) as RecordEntry);
-    assert.deepEqual([entries[0]?.kind, entries[0]?.state], ["run", "begin"]);
+    // commands that run at the same time write their lines in any order; each line has its time
+    const [first, ...again] = entries.filter(({ kind }) => kind === "run");
+    assert.deepEqual([first?.state, again, first?.at], ["begin", [], entries.map(({ at }) => at).toSorted()[0]], host);
     for (const state of ["begin", "end"]) {
       const reported = entries.flatMap((entry) => (entry.kind === "step" && entry.state === state ? [entry.step] : []));
       assert.deepEqual(new Set(reported), touching, `${host}: ${state} of its steps`);

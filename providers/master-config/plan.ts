@@ -88,7 +88,6 @@ export const planMasterConfig: Planner = (world, change) => {
       node,
       port: facts.apiPort,
       balancers: around,
-
       title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
       commands: [
         ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),

@@ -2,10 +2,10 @@
 import type { ChangedFacts } from "../lifecycle/look.ts";
 import type { Session } from "../lifecycle/session.ts";
 import { clusterFacts, type ClusterFacts } from "../openshift/cluster/facts.ts";
+import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
 import type { FileReplacement } from "../openshift/host/facts.ts";
 import { nodeNames } from "../openshift/host/identity.ts";
-import { masterPaths } from "../openshift/host/paths.ts";
 import { encodeLike, originalBytes, replaceFile } from "../remote/host/files.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
@@ -91,8 +91,7 @@ export interface StepAction<Name extends keyof Steps> {
 export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
 
 /** A command of `oc`, as system:admin. */
-export const ocAsAdmin = (args: readonly string[]): string =>
-  sh`HOME=/proc/self KUBECONFIG=${masterPaths.adminKubeconfig} oc ${args}`;
+export const ocAsAdmin = (args: readonly string[]): string => `${ocEnvironment} ${sh`oc ${args}`}`;
 
 /** Nodes, endpoints, and the pods of these hosts. @throws Error when a part of it could not be asked */
 export async function lookAtCluster(

@@ -1,7 +1,8 @@
 /** What is asked of the cluster for the proof, and what it answers. */
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import type { Renewals } from "../openshift/cluster/leases.ts";
-import { askLeases, clusterShell } from "../openshift/cluster/probe.ts";
+import { clusterShell } from "../openshift/cluster/oc-environment.ts";
+import { askLeases } from "../openshift/cluster/probe.ts";
 import { partInBrief, partLines } from "../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, quote } from "../text/quote.ts";

@@ -1,5 +1,6 @@
 /** Asks for PodDisruptionBudgets and pods' labels. All texts come URL-encoded, so that none can end a field. */
-import { clusterShell, podsOfNodesShell } from "../openshift/cluster/probe.ts";
+import { clusterShell } from "../openshift/cluster/oc-environment.ts";
+import { podsOfNodesShell } from "../openshift/cluster/probe.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";

@@ -1,8 +1,8 @@
 /**
  * Leaving masters and nodes are made unschedulable and drained (budgets honoured). A master's drain that is blocked
  * stops the chain and says what blocks; then, as configured, everything is left as it is, or the Node is made
- * schedulable, the server lines are put back, proved UP, and the controllers are switched on. A node's stops it once the other nodes are drained. Routers
- * and the registry are scaled to the hosts that are left. delete forgets.
+ * schedulable, the server lines are put back, proved UP, and the controllers are switched on. A node's stops it once
+ * the other nodes are drained. Routers and the registry are scaled to the hosts that are left. delete forgets.
  */
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";

@@ -1,6 +1,6 @@
 /** Asks the cluster for the volumes whose data lies on leaving hosts. */
 import type { PodFacts } from "../openshift/cluster/facts.ts";
-import { clusterShell } from "../openshift/cluster/probe.ts";
+import { clusterShell } from "../openshift/cluster/oc-environment.ts";
 import { type Unknown, partInBrief, partLines } from "../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { quote } from "../text/quote.ts";

@@ -1,5 +1,5 @@
 /** Asks what pods want of a host and what Nodes offer. Each object is one line, in the form of a URL's query. */
-import { clusterShell } from "../../openshift/cluster/probe.ts";
+import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
 import { scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { quote } from "../../text/quote.ts";
 

@@ -1,18 +1,8 @@
 /** What is asked of the cluster in one go. */
 import { quote } from "../../text/quote.ts";
-import { atScriptEnd } from "../../text/signals.ts";
 import { scriptInParts } from "../host/framed-answers.ts";
-import { masterPaths } from "../host/paths.ts";
 import { returnedAnnotation } from "./node-marks.ts";
-
-/**
- * `o …` is `oc …` with a time-out. The calls of a script share a cache in memory, since discovering the API's groups
- * costs more than a question. If that folder cannot be made, HOME is in /proc and nothing is cached.
- */
-export const clusterShell = `home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) || home=/proc/self
-${atScriptEnd('[ "$home" = /proc/self ] || rm -rf "$home"')}
-export HOME="$home" KUBECONFIG=${masterPaths.adminKubeconfig}
-o() { timeout 20 oc --request-timeout=15s "$@"; }`;
+import { clusterShell } from "./oc-environment.ts";
 
 const holderAnnotation = `{.metadata.annotations.control-plane\\.alpha\\.kubernetes\\.io/leader}`;
 

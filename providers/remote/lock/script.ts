@@ -1,4 +1,5 @@
 /** The lock on a master, as shell: taken and held, looked at, and cleared of holders whose owner is gone. */
+import { runCacheShell } from "../../openshift/host/run-cache.ts";
 import { quote, sh } from "../../text/quote.ts";
 import type { LockHolder } from "./owner.ts";
 
@@ -15,18 +16,20 @@ is_free() { [ ! -e ${lockPath} ] || ( flock -n 8 ) 8<${lockPath}; }
 line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
 
 /**
- * Takes the lock and answers `locked` and the seconds for which it was free at least, then a blank line for each `.` that it gets. It frees the lock at the end of its
- * input, or so many seconds after the last `.`. Nothing that it starts keeps the lock, so that it ends with this shell.
- * Only root may open the file: whoever can open it can lock it. If another run has the lock, the answer is `held` and
- * that run's line.
+ * Takes the lock and answers `locked` and the seconds for which it was free at least, then a blank line for each `.`
+ * that it gets. It frees the lock at the end of its input, or so many seconds after the last `.`. Nothing that it
+ * starts keeps the lock, so that it ends with this shell. Only root may open the file: whoever can open it can lock it.
+ * If another run has the lock, the answer is `held` and that run's line.
  */
 export const takeLockScript = (owner: string, seconds = freedAfter): string => `umask 077; ${startFunction}
+${runCacheShell}
 ${sh`last=; [ -e ${lockPath} ] || last=0
 exec 9>>${lockPath} || exit 1
 if flock -n 9; then free=0; [ -s ${lockPath} ] || free=$(($(date +%s) - \${last:-$(stat -c %Y ${lockPath})}))
-  chmod 600 ${lockPath}; printf '%s; holder %s start %s\n' ${owner} $$ "$(begun $$ 9>&-)" >${lockPath}; echo "locked $free"
+  chmod 600 ${lockPath}; printf '%s; holder %s start %s\n' ${owner} $$ "$(begun $$ 9>&-)" >${lockPath}
+  new_cache 2>/dev/null 9>&-; echo "locked $free"
   while [ "$(exec 9>&-; exec timeout ${seconds} head -c 1)" = . ]; do echo; done
-  : >${lockPath}
+  drop_cache 2>/dev/null 9>&-; : >${lockPath}
 else echo "held $(head -c 1000 ${lockPath} | tr '\n' ' ')"; fi`}`;
 
 /** Prints for `readLockFacts`: the lock's line, who has the file open, their ancestors, and sshd's connections. */

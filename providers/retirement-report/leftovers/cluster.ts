@@ -2,7 +2,7 @@
  * Searches the cluster's objects for the leaving hosts. Objects and keys come back, never a value. A namespace or kind
  * that the cluster lacks is no error.
  */
-import { clusterShell } from "../../openshift/cluster/probe.ts";
+import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
 import { answerParts, partUtf8, scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../../text/quote.ts";
 import type { HostPatterns } from "./words.ts";

@@ -3,8 +3,11 @@
  */
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
+import { dirname } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { clusterShell } from "../../../providers/openshift/cluster/oc-environment.ts";
+import { runCachePath } from "../../../providers/openshift/host/run-cache.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { lookAtHostLock } from "../../../providers/remote/lock/look.ts";
 import { lockPath } from "../../../providers/remote/lock/script.ts";
@@ -105,6 +108,38 @@ describe("for how long the lock was free", () => {
     await freedAgo(0, 3600);
     assert.equal(await freeForOn(0), 0);
   });
+});
+
+describe("the run's cache", () => {
+  const onHost = async (script: string): Promise<string> =>
+    (await masterHost(target(0)).run(script, { what: "using the cache", deadline: 60 })).stdout;
+  const folder = dirname(runCachePath);
+  /** As `oc` would: it writes below HOME, and says what was there. */
+  const useHome = (): Promise<string> => onHost(`${clusterShell}\nls -A "$HOME"; : >"$HOME/groups"`);
+  async function whileLocked(work: () => Promise<void>): Promise<void> {
+    const lock = await lockAll([masterHost(target(0))], "a", calm);
+    await work().finally(() => lock.release());
+    await freeAt(0);
+  }
+  afterEach(() => onHost(`rm -rf ${folder} /run/lock/other`));
+
+  it("is shared by the commands of a run, and by no others", async () => {
+    assert.deepEqual([await useHome(), await useHome(), await onHost(`find ${folder} -type f || :`)], ["", "", ""]);
+    await onHost(`mkdir -p -m 700 ${folder} ${runCachePath}; : >${runCachePath}/of-a-killed-run`);
+    await whileLocked(async () => assert.deepEqual([await useHome(), await useHome()], ["", "groups\n"]));
+    assert.deepEqual([await useHome(), await onHost(`ls -A ${folder}`)], ["", ""]);
+  });
+  it("is root's alone", () =>
+    whileLocked(async () => assert.equal(await onHost(`stat -c %a ${folder} ${runCachePath}`), "700\n700\n")));
+  for (const [what, make] of [
+    ["somebody else's folder", `mkdir -p ${runCachePath}; chown nobody ${folder}`],
+    ["a link", `mkdir -p /run/lock/other/run; ln -s other ${folder}`],
+  ])
+    it(`is neither used nor emptied where its name is ${what}`, async () => {
+      await onHost(`${make}; : >${runCachePath}/theirs`);
+      await whileLocked(async () => assert.deepEqual([await useHome(), await useHome()], ["", ""]));
+      assert.equal(await onHost(`ls -A ${runCachePath}`), "theirs\n");
+    });
 });
 
 describe("several runs at once", () => {

@@ -21,18 +21,29 @@ import { encodeLike, originalBytes } from "../remote/host/files.ts";
 import type { ScriptRunner } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
 import { messageOf } from "../text/refusal.ts";
+import { sha256Hex } from "../text/sha256.ts";
 import { leavingIdentities } from "./leaving.ts";
 import { missingMasters, planInventoryReturn } from "./plan-return.ts";
 import { namesOfLeaving, planInventory } from "./plan.ts";
+
+/** Ansible takes seconds to start, and says the same of the same bytes: a run's answers, by the hash of the question. */
+const answersOfRun = new WeakMap<LookAccess, Map<string, string>>();
 
 /** The part `ansible` of the world, when the inventory is to be edited. Never throws. */
 export async function askAnsible(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const { host, address } = change.settings.inventory;
   const machine = host === undefined ? thisMachine : session.host(host, address ?? host);
-  return askAnsibleOn(machine, world, change);
+  const known = answersOfRun.get(session) ?? new Map<string, string>();
+  answersOfRun.set(session, known);
+  return askAnsibleOn(machine, world, change, known);
 }
 
-export async function askAnsibleOn(machine: ScriptRunner, world: World, change: Change): Promise<Partial<World>> {
+export async function askAnsibleOn(
+  machine: ScriptRunner,
+  world: World,
+  change: Change,
+  known = new Map<string, string>(),
+): Promise<Partial<World>> {
   const { inventory } = world;
   if (!isReachable(inventory)) return {};
   try {
@@ -46,12 +57,14 @@ export async function askAnsibleOn(machine: ScriptRunner, world: World, change: 
       );
       const all = inventory.texts.read();
       const keepsEtcd = { names: leavingNamesIn(all, hosts).keepsEtcd, groups: groupsKeptWithEtcd(all.resolved) };
-      return { ansible: await compareInAnsible(machine, inventory, out, { names, onlyEtcd, keepsEtcd, back: false }) };
+      return {
+        ansible: await compareInAnsible(machine, inventory, out, { names, onlyEtcd, keepsEtcd, back: false }, known),
+      };
     }
     const edits = planInventoryReturn(world, change).flatMap(editsOfStep);
     if (edits.length === 0) return {};
     const { back, names } = hostsPutBack(inventory, edits, change);
-    return { ansible: { ...(await compareInAnsible(machine, inventory, edits, { names, back: true })), back } };
+    return { ansible: { ...(await compareInAnsible(machine, inventory, edits, { names, back: true }, known)), back } };
   } catch (error) {
     return { ansible: { unanswered: messageOf(error) } };
   }
@@ -77,17 +90,19 @@ async function compareInAnsible(
   inventory: InventoryFacts,
   edits: readonly FileReplacement[],
   expected: ExpectedHosts,
+  known: Map<string, string>,
 ): Promise<AnsibleAnswer> {
   const strays = (inventory.strays ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
   const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {
     const before = originalBytes(file);
     return { path: file.path, before, after: encodeLike(before, textAfterEdits(edits, file)) };
   });
-  const { stdout } = await machine.ask(ansibleCheckScript(files), {
-    what: "asking ansible-inventory",
-    deadline: 2 * ansibleTimeout + 20,
-    stdin: ansibleCheckInput(files),
-    limit: 256 * 2 ** 20,
-  });
-  return readAnsibleAnswer(stdout, expected);
+  const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
+  const question = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
+  const options = { what: "asking ansible-inventory", deadline: 2 * ansibleTimeout + 20, stdin, limit: 256 * 2 ** 20 };
+  const stdout = known.get(question) ?? (await machine.ask(script, options)).stdout;
+  const answer = readAnsibleAnswer(stdout, expected);
+  // a time-out, or a program that was missing, may be over
+  if ("agrees" in answer) known.set(question, stdout);
+  return answer;
 }

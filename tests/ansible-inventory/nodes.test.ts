@@ -73,6 +73,24 @@ describe("a node that keeps its member", () => {
     assert.throws(() => planInventory(beside("[nodes]\nnode-0.example.com\n"), change), { code: "stray-files" });
   });
 
+  it(
+    "ansible-inventory is not asked again about the same bytes, once it has agreed",
+    { skip: withoutAnsible },
+    async () => {
+      let questions = 0;
+      const machine: typeof thisMachine = {
+        ...thisMachine,
+        ask: (script, options) => thisMachine.ask((questions += 1) === 1 ? "true" : script, options),
+      };
+      const known = new Map<string, string>();
+      const agrees = async (text: string) =>
+        "agrees" in ((await askAnsibleOn(machine, worldOf(text), change, known)).ansible ?? {});
+      const text = inventoryText(3) + etcd;
+      assert.deepEqual([await agrees(text), await agrees(text), await agrees(text), questions], [false, true, true, 2]);
+      assert.deepEqual([await agrees(text.replace("[etcd]", "\n[etcd]")), questions], [true, 3]);
+    },
+  );
+
   it("and ansible-inventory agrees, unless it is told of another edit", { skip: withoutAnsible }, async () => {
     const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
     for (const seen of [worldOf(inventoryText(3) + etcd), worldOf(yaml, {}, "/h.yml")])

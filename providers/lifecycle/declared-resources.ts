@@ -1,6 +1,6 @@
 /** The resources of a stack and their inputs, as the configuration declares them. */
 import { resourceChain } from "../chain.ts";
-import { balancerTurns } from "../load-balancer-pool/turns.ts";
+import { balancerTurns } from "../change/balancer-turns.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type Settings, haproxiesIn } from "../settings.ts";
 import { Refusal } from "../text/refusal.ts";

@@ -1,5 +1,6 @@
 /** A master that stays is out of service in every load balancer while its API restarts, and comes back. */
 import { type StepContext, permitChange } from "../change/apply-context.ts";
+import { balancerTurns } from "../change/balancer-turns.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { tellScript } from "../openshift/haproxy/scripts.ts";
 import {
@@ -17,7 +18,6 @@ import { messageOf } from "../text/refusal.ts";
 import { drainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers, loadAndProve } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp, lookAtBalancer } from "./look.ts";
-import { balancerTurns } from "./turns.ts";
 
 /**
  * Takes a master out of all haproxies, and waits for its sessions in all at the same time. Reloads go in turns.

@@ -1,4 +1,5 @@
 /** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
+import { balancerTurns } from "../change/balancer-turns.ts";
 import { isLeavingNode, leavingNodeNames } from "../change/nodes.ts";
 import { retiredWhen } from "../change/returns.ts";
 import { scheduleOf } from "../change/schedule.ts";
@@ -186,13 +187,15 @@ function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[]
   return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
 }
 
-/** Of one type, which has several parts only for load balancers: the first goes alone, the others together. */
+/** Of one type, which has several parts only for load balancers: those go in turns. */
 function secondsForParts(
   parts: readonly PlannedPart[],
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
 ): number {
-  const [first = 0, ...others] = parts.map(({ steps }) => secondsForSteps(steps, change, secondsOf));
-  return first + Math.max(0, ...others);
+  const seconds = new Map(parts.map(({ steps }) => [steps[0]?.host, secondsForSteps(steps, change, secondsOf)]));
+  if (parts.length < 2) return sumOf([...seconds.values()], (some) => some);
+  const turns = balancerTurns(Object.keys(change.settings.loadBalancers), change.settings);
+  return sumOf(turns, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
 }
 
 /** The time that resources share, since they run beside each other. */

@@ -54,6 +54,20 @@ describe("the plan", () => {
     every file and command: --diff`,
     );
   });
+  it("counts the load balancers turn by turn", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const secondsWithThird = (restart: boolean): number | undefined => {
+      const plan = planOf(world, change, mastersOf(4));
+      const second = plan.parts.findLast(({ type }) => type === "LoadBalancerPool") ?? assert.fail();
+      const third = { ...second, steps: second.steps.map((step) => ({ ...step, host: "lb-2" })) };
+      const { loadBalancers } = change.settings;
+      const entry = Object.values(loadBalancers).find((some) => some.kind === "haproxy") ?? assert.fail();
+      const settings = { ...change.settings, loadBalancers: { ...loadBalancers, "lb-2": { ...entry, restart } } };
+      const { parts } = outlineOf({ ...plan, parts: [...plan.parts, third], change: { ...change, settings } });
+      return parts.find(({ brief }) => brief.what === "balancers")?.seconds;
+    };
+    assert.deepEqual([secondsWithThird(false), secondsWithThird(true)], [10, 15]);
+  });
   it("of an adoption", () => {
     const page = planPage(planOf(healthyWorld(4), changeWithout(4, []), undefined), "every file and command: --diff");
     fits(page);
@@ -82,14 +96,16 @@ describe("the plan", () => {
     });
   it("counts once the time that resources share", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const part = (type: string, seconds: number, beside?: string): PlannedPart => ({
+    const part = (type: string, seconds: number, beside?: string, host = m3): PlannedPart => ({
       type,
       beside,
-      steps: [{ do: "restart-flannel", host: m3, title: String(seconds) }],
+      steps: [{ do: "restart-flannel", host, title: String(seconds) }],
     });
     const secondsFor = (...parts: PlannedPart[]): number =>
       outlineOf(planOf(world, change, mastersOf(4), { parts, secondsOf: ({ title }) => Number(title) })).seconds;
-    const pools = [4, 3, 5].map((seconds) => part("LoadBalancerPool", seconds, "Controllers"));
+    const pools = Object.keys(change.settings.loadBalancers).map((name, n) =>
+      part("LoadBalancerPool", 4 + n, "Controllers", name),
+    );
     assert.equal(secondsFor(part("MasterBackup", 7), part("EtcdSnapshot", 2, "MasterBackup"), part("NodeDrain", 1)), 8);
     assert.equal(secondsFor(...pools), 4 + 5);
     assert.equal(secondsFor(part("Controllers", 6), ...pools), 4 + 5);

@@ -1,4 +1,6 @@
 /** Which fault is due at which step: every kind in every phase that makes sense, at every step of a decommission. */
+import { resourceChain } from "../../providers/chain.ts";
+import type { ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
 import {
   type FaultKind,
   type FaultPhase,
@@ -48,6 +50,18 @@ export const rareSteps: readonly string[] = [
   "AnsibleInventory:edit-inventory",
   "RetirementReport:report",
 ];
+
+/** Whether both steps may be under way at once: then a run that ends may have ended at the faults of both. */
+export function runSideBySide(step: string, other: string): boolean {
+  const stageOf = (name: string): string | undefined => {
+    const kind = (resourceChain as readonly ResourceKind[]).find(({ type }) => name.startsWith(`${type}:`));
+    return (
+      kind?.beside ??
+      (resourceChain.some((later) => "beside" in later && later.beside === kind?.type) ? kind?.type : name)
+    );
+  };
+  return stageOf(step) === stageOf(other);
+}
 
 const leavesStepOpen = (phase: FaultPhase, kind: FaultKind): boolean =>
   phase === "before" || (phase === "in" && ["fail", "hang", "disk-full"].includes(kind));

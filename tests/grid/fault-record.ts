@@ -3,6 +3,7 @@
  * up.
  */
 import { z } from "zod";
+import { median } from "../../providers/collections.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 
 const count = z.int().nonnegative();
@@ -48,13 +49,12 @@ export const writeFaultRecord = (record: FaultRecord): string => `${JSON.stringi
 
 /** The figures, as docs/limits.md has them. */
 export function faultSummary({ faults, runs, decommissions, acknowledged, lostWrites }: FaultRecord): string[] {
-  const times = faults.flatMap(({ recovery }) => recovery ?? []).toSorted((a, b) => a - b);
-  const [median = 0, longest = 0] = [times[Math.floor(times.length / 2)], times.at(-1)];
+  const times = faults.flatMap(({ recovery }) => recovery ?? []);
   const number = (value: number): string => value.toLocaleString("en");
   return [
     `${faults.length} faults in ${runs} runs of ${decommissions} retirements`,
     `${times.length} resumed by a plain \`pulumi up\``,
-    `median ${median.toFixed(0)} s, longest ${longest.toFixed(0)} s`,
+    `median ${(median(times) ?? 0).toFixed(0)} s, longest ${Math.max(0, ...times).toFixed(0)} s`,
     `${number(lostWrites)} of ${number(acknowledged)} acknowledged writes lost`,
   ];
 }

@@ -96,7 +96,7 @@ function judged(met: MetFault, next: WatchedRun | undefined): FaultRow {
 
 /** Runs one retirement with faults until it finishes. @throws Error when runs without a fault fail twice in a row */
 async function struck(stack: TestStack): Promise<void> {
-  let open: MetFault | undefined;
+  let open: MetFault[] = [];
   let failures = 0;
   for (let n = 0; ; n += 1) {
     assert.ok(n < most, `${most} runs, and not at the end`);
@@ -108,18 +108,16 @@ async function struck(stack: TestStack): Promise<void> {
       failures += 1;
       console.log(`a run without a fault failed:\n${run.output.slice(-3000)}`);
       if (failures < 2) continue;
-      if (open !== undefined) rows.push(judged(open, undefined));
+      rows.push(...open.map((fault) => judged(fault, undefined)));
       assert.fail(
-        `two runs without a fault failed in a row, after ${open?.label ?? "nothing"}:\n${run.output.slice(-6000)}`,
+        `two runs without a fault failed in a row, after ${open.map(({ label }) => label).join(", ") || "nothing"}:\n${run.output.slice(-6000)}`,
       );
     }
     failures = 0;
-    if (open !== undefined) rows.push(judged(open, run));
+    rows.push(...open.map((fault) => judged(fault, run)));
     for (const fault of met) schedule.met(fault);
-    open = undefined;
-    for (const fault of met)
-      if (fault.inRun === undefined) open = fault;
-      else rows.push(judged(fault, undefined));
+    open = met.filter(({ inRun }) => inRun === undefined);
+    for (const fault of met) if (fault.inRun !== undefined) rows.push(judged(fault, undefined));
     const last = met.at(-1);
     console.log(
       `${met.map((fault) => `${fault.kind} ${fault.phase} ${fault.step}`).join(", ") || "no fault"}: ${run.code}, ${run.took.toFixed(0)} s${last === undefined ? "" : `; ${last.seen}`}`,

@@ -1,6 +1,6 @@
 /** What a run with faults shows: which were met, what was seen of each, and whether the run itself got over it. */
 import { faultPattern } from "../lab/stack.ts";
-import { type StepFault, faultPointIn } from "./blows.ts";
+import { type StepFault, faultPointIn, runSideBySide } from "./blows.ts";
 
 /** A run of `up`, with the time of what it printed. */
 export interface WatchedRun {
@@ -32,9 +32,10 @@ const live = (output: string): string => output.split(/^Diagnostics:/m)[0] ?? ""
 export function metFaultsIn(run: WatchedRun): MetFault[] {
   const text = live(run.output);
   const found = [...text.matchAll(faultPattern)];
-  return found.map((match, n) => {
+  const met = found.map((match) => ({ match, point: faultPointIn(match[1] ?? "") }));
+  const points = met.map(({ point }) => point);
+  return met.map(({ match, point }, n) => {
     const at = timeOf(run, match.index);
-    const point = faultPointIn(match[1] ?? "");
     const type = point.step.split(":")[0] ?? "";
     const number = / (\d+) \(/.exec(match[1] ?? "")?.[1] ?? "";
     const rest = text.slice(match.index, found[n + 1]?.index);
@@ -42,14 +43,16 @@ export function metFaultsIn(run: WatchedRun): MetFault[] {
     const over = new RegExp(
       `\\[${type}[^\\]]*\\] (?:${number}/\\d+ done in|the answer was lost; the hosts show it done)`,
     );
-    const passed = over.exec(rest);
-    const isLast = n === found.length - 1;
+    const passed = over.exec(text.slice(match.index));
+    const beside = points.filter((other) => other !== point && runSideBySide(point.step, other.step));
+    const isOpen = run.code !== 0 && (n === found.length - 1 || (beside.length > 0 && passed === null));
+    const company = isOpen && beside.length > 0 ? `with a fault at ${beside.map(({ step }) => step).join(", ")}: ` : "";
     return {
       ...point,
       label: labelBefore(text.slice(0, match.index), type, number),
       at,
-      seen: seenOf(rest, isLast && run.code !== 0 ? run : undefined, run.output.slice(match.index)),
-      inRun: isLast && run.code !== 0 ? undefined : timeOf(run, match.index + (passed?.index ?? 0)) - at,
+      seen: company + seenOf(rest, isOpen ? run : undefined, run.output.slice(match.index)),
+      inRun: isOpen ? undefined : timeOf(run, match.index + (passed?.index ?? 0)) - at,
     };
   });
 }

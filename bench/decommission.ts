@@ -5,8 +5,9 @@
  * same clients beside it.
  * `--leads`: the master that leaves leads the `controllers` (so by default), `etcd`, `both` or `nothing`; `--data`:
  * that much is in etcd; `--programs` as for `lab up`; `--alone` leaves the scripts out. Prints each step's seconds, the
- * failed requests, our preview, memory and where our seconds went, both ratios, and the floor: the starts of the APIs
- * that stay, which may not overlap. Wanted: no request of ours lost.
+ * failed requests, our preview, memory and where our seconds went, both ratios, and the floors: the starts of the APIs
+ * that stay, which may not overlap, and what the engine (empty-stack.ts) and the look for a plan add to a script.
+ * Wanted: no request of ours lost.
  */
 import { randomBytes } from "node:crypto";
 import { globSync, readFileSync, rmSync } from "node:fs";
@@ -16,7 +17,8 @@ import { everyHost, workFolder } from "../lab/cluster.ts";
 import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
 import { type LabOptions, removeLab, resetLab } from "../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
-import { median } from "../providers/collections.ts";
+import { resourceChain } from "../providers/chain.ts";
+import { median, sumOf } from "../providers/collections.ts";
 import { parseEndpointStatus } from "../providers/openshift/etcd/answers.ts";
 import { timingsVariable } from "../providers/remote/machine/timings.ts";
 import { giveLeasesTo } from "../tests/lab/control-plane.ts";
@@ -35,6 +37,7 @@ import { main, showProgress } from "../tools/say.ts";
 import { carefulSteps } from "./by-hand-careful.ts";
 import { firstMaster, type ManualSteps, quickSteps, vendorSteps } from "./by-hand.ts";
 import { type SecondsSpent, secondsSpentIn } from "../tools/seconds-spent.ts";
+import { createEmptyStack } from "./empty-stack.ts";
 
 /** Data for the lab's etcd, until each member holds as much as one of a large cluster. */
 const clients = 32;
@@ -145,6 +148,8 @@ async function measureWithClients(work: () => Promise<Measured["steps"]>): Promi
 interface MeasuredProgram extends Measured {
   readonly spent: SecondsSpent;
   readonly preview: SecondsSpent & { readonly seconds: number };
+  /** Seconds of an empty stack, on the same lab without clients. */
+  readonly empty: { readonly preview: number; readonly up: number };
 }
 
 /** A run of pulumi that succeeds, and where its seconds went. */
@@ -170,12 +175,15 @@ async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   assertSucceeded(await stack.up());
   stack.drop(`master-${masters - 1}`);
   const preview = await timedRun(stack, "preview", () => stack.previewInBrief());
+  // a LoadBalancerPool for each of the lab's two
+  const emptyStack = await createEmptyStack(resourceChain.length + 1);
+  const empty = { preview: await emptyStack.preview(), up: await emptyStack.up() };
   let spent: SecondsSpent = preview;
   const measured = await measureWithClients(async () => {
     spent = await timedRun(stack, "up", () => stack.upInBrief());
     return spent.byStep;
   });
-  return { ...measured, spent, preview };
+  return { ...measured, spent, preview, empty };
 }
 
 async function measureScript(lab: Lab, script: (masters: number) => ManualSteps): Promise<Measured> {
@@ -204,7 +212,7 @@ async function tellMeasured<M extends Measured>(name: string, { masters }: Lab, 
   return measured;
 }
 
-const spentInWords = ({ steps, looks, engine }: Omit<SecondsSpent, "byStep">): string =>
+const spentInWords = ({ steps, looks, engine }: Pick<SecondsSpent, "steps" | "looks" | "engine">): string =>
   `steps ${steps.toFixed(1)} s, looks ${looks.toFixed(1)} s, engine ${engine.toFixed(1)} s`;
 
 interface Round {
@@ -223,7 +231,18 @@ async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<
   const up = await tellMeasured(`${round}: pulumi up`, lab, measureProgram(lab));
   showProgress(`${round}: pulumi up: ${spentInWords(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
   showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${spentInWords(up.preview)}`);
+  showProgress(`${round}: empty stack: preview ${up.empty.preview.toFixed(1)} s, up ${up.empty.up.toFixed(1)} s`);
   return { quick, careful, up };
+}
+
+/** The careful script's seconds, if its balancers went beside the wait for the leases. */
+const withWaitsOverlapped = ({ seconds, steps }: Measured): number =>
+  seconds - Math.min(steps.get("balancers") ?? 0, steps.get("switch off") ?? 0);
+
+function printFloor(of: string, seconds: Readonly<Record<string, number>>): void {
+  const parts = Object.entries(seconds).map(([part, took]) => `${part} ${took.toFixed(1)}`);
+  const sum = sumOf(Object.values(seconds), (took) => took);
+  showProgress(`medians: the floor of ${of}: ${sum.toFixed(1)} s; ${parts.join(", ")}`);
 }
 
 function printMedians(rounds: readonly Round[]): void {
@@ -233,6 +252,12 @@ function printMedians(rounds: readonly Round[]): void {
   const spent = (part: "steps" | "looks" | "engine"): number => middle(({ up }) => up.spent[part]);
   const parts = spentInWords({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
   showProgress(`medians: pulumi up ${ours.toFixed(0)} s (${parts}), preview ${preview.toFixed(1)} s`);
+  const look = middle(({ up }) => up.preview.looks - up.preview.firstLook);
+  const forPlan = (run: "preview" | "up") => ({
+    "empty stack": middle(({ up }) => up.empty[run]),
+    "the plan's look": look,
+  });
+  printFloor("a preview", forPlan("preview"));
   if (rounds.some(({ careful }) => careful === undefined)) return;
   for (const script of ["quick", "careful"] as const) {
     const seconds = middle((round) => round[script]?.seconds);
@@ -240,6 +265,8 @@ function printMedians(rounds: readonly Round[]): void {
   }
   const floor = middle(({ careful }) => careful?.steps.get("restart API"));
   showProgress(`medians: the floor, API after API: ${floor.toFixed(0)} s`);
+  const overlapped = middle(({ careful }) => careful && withWaitsOverlapped(careful));
+  printFloor("a retirement", { ...forPlan("up"), "the careful script in our order": overlapped });
 }
 
 await main(async () => {

@@ -86,8 +86,7 @@ const ofSeveral: FactsSource = { of: "several" };
 /** Extra facts that only the cluster's API tells. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "volumes", "room"];
 
-function isOutdatedBy(changes: ChangedFacts, stepHost: string, { of, host }: FactsSource): boolean {
-  if (changes === "nothing") return false;
+function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
   if (changes === "everything" || of === "several") return true;
   if (of === "cluster") return changes === "cluster" || changes === "host and cluster";
   return changes === "members" ? of === "member" : changes !== "cluster" && host === stepHost;
@@ -103,6 +102,8 @@ export class CachedLooks {
   #texts: InventoryTexts | undefined;
   /** The last look at nodes. */
   #lookAtNodes: Promise<unknown> = Promise.resolve();
+  /** How often facts were forgotten. */
+  #outdatings = 0;
 
   constructor(session: LookAccess) {
     this.#session = session;
@@ -110,7 +111,9 @@ export class CachedLooks {
 
   /** Forgets the facts that a step on this host outdates. */
   forget(changes: ChangedFacts = "everything", host = ""): void {
-    if (changes !== "nothing") this.#nodesSeen.delete(host);
+    if (changes === "nothing") return;
+    this.#outdatings += 1;
+    this.#nodesSeen.delete(host);
     for (const [key, { source }] of this.#seen) if (isOutdatedBy(changes, host, source)) this.#seen.delete(key);
   }
 
@@ -132,6 +135,10 @@ export class CachedLooks {
       change.leavingNodes,
       [...begun],
     ]);
+    const outdatings = this.#outdatings;
+    // a step beside this look may end meanwhile: what is then made of the look's facts must not reach a later one
+    const derived = <T extends object>(name: string, make: () => Promise<T>, source?: FactsSource): Promise<T> =>
+      outdatings === this.#outdatings ? this.#fresh(`${name} ${key}`, make, source) : make();
     const observed = this.#fresh(key, () => this.#observe(change, begun));
     const [seenBefore, nodes] = await Promise.all([observed, this.#nodesFor(change, asks, observed)]);
     const first = { ...seenBefore, nodes };
@@ -142,13 +149,13 @@ export class CachedLooks {
     );
     const base = {
       ...first,
-      ...(await this.#fresh(`${JSON.stringify(left)} ${key}`, () => this.#withLeft(change, first, left))),
+      ...(await derived(JSON.stringify(left), () => this.#withLeft(change, first, left))),
     };
     const known = withSeenNames(base, change);
     const more = await Promise.all(
       asks.map((extra) =>
-        this.#fresh(
-          `${extra} ${key}`,
+        derived(
+          extra,
           () => extras[extra](this.#session, base, withLeavingNodes(known)),
           clusterExtras.includes(extra) ? ofCluster : ofSeveral,
         ),

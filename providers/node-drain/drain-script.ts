@@ -1,10 +1,10 @@
 /** How a drain is run on a host, and how finished pods are deleted before it. */
-import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
+import { ocExports } from "../openshift/cluster/oc-environment.ts";
 import { sh } from "../text/quote.ts";
 
 /** Runs `oc adm drain` until its standard input closes, so that evictions stop with a killed run or a lost link. */
 export const evictScript = (node: string, flags: readonly string[], seconds: number): string =>
-  `export ${ocEnvironment}\n` +
+  `${ocExports}\n` +
   sh`exec 3<&0
 oc adm drain ${node} ${flags} ${`--timeout=${seconds}s`} </dev/null 2>&1 3<&- & drain=$!
 ( while read -r line; do :; done; kill "$drain" ) <&3 >/dev/null 2>&1 3<&- & watch=$!
@@ -20,7 +20,7 @@ export const deletionScript = (
   namespace: string,
   pods: readonly { readonly name: string; readonly uid: string }[],
 ): string =>
-  `export ${ocEnvironment}\n` +
+  `${ocExports}\n` +
   sh`exec 2>&1
 now=$(timeout 20 oc --request-timeout=15s get pods -n ${namespace} --field-selector ${`spec.nodeName=${node}`} -o ${'jsonpath={range .items[*]}{.metadata.name}/{.metadata.uid}/{.status.phase}{" "}{end}'}) || exit 1
 set -- ${pods.map(({ name, uid }) => `${name}/${uid}`)}

@@ -1,7 +1,7 @@
 /** Takes an API's address out of the `kubernetes` service, and waits until only the staying masters are in it. */
 import { type StepContext, hostOfChange, lookAtCluster, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
+import { ocExports } from "../openshift/cluster/oc-environment.ts";
 import { etcdShell } from "../openshift/etcd/shell.ts";
 import { stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { quote, sh } from "../text/quote.ts";
@@ -54,7 +54,7 @@ printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n
  * be first: so a patch that is refused is followed by a second look.
  */
 export const endpointScript = (address: string): string =>
-  `export ${ocEnvironment}
+  `${ocExports}
 ${sh`ip=${address}`}
 o() { timeout 10 oc --request-timeout=8s -n default "$@"; }
 for attempt in 1 2; do

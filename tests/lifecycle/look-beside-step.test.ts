@@ -1,5 +1,6 @@
 /** A resource looks at the hosts while the step of another one ends. */
 import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { it } from "node:test";
 import type { LookAccess } from "../../providers/change/look-access.ts";
 import { CachedLooks } from "../../providers/lifecycle/look.ts";
@@ -8,7 +9,8 @@ import { changeWithout, master } from "../change/world.ts";
 
 it("a look that began before a step ended leaves no old facts to those that begin after it", async () => {
   const change = changeWithout(4, [3]);
-  const balancerAnswers = Promise.withResolvers<undefined>();
+  const balancers = new EventEmitter();
+  const balancersAnswer = once(balancers, "answer");
   let standing = "before the step";
   const access: LookAccess = {
     settings: change.settings,
@@ -22,7 +24,7 @@ it("a look that began before a step ended leaves no old facts to those that begi
         address,
         ask: async () => {
           const seen = standing;
-          if (name in change.settings.loadBalancers) await balancerAnswers.promise;
+          if (name in change.settings.loadBalancers) await balancersAnswer;
           throw new Error(seen);
         },
       }) as unknown as RemoteHost,
@@ -34,7 +36,7 @@ it("a look that began before a step ended leaves no old facts to those that begi
   const beside = looks.at(change);
   standing = "after the step";
   looks.forget("host", master(3));
-  balancerAnswers.resolve(undefined);
+  balancers.emit("answer");
   assert.match(await leaverIn(beside), /before the step/);
   assert.match(await leaverIn(looks.at(change)), /after the step/);
 });

@@ -2,35 +2,21 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { it } from "node:test";
-import type { LookAccess } from "../../providers/change/look-access.ts";
-import { CachedLooks } from "../../providers/lifecycle/look.ts";
-import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { changeWithout, master } from "../change/world.ts";
+import { playedLooks } from "./played-looks.ts";
 
 it("a look that began before a step ended leaves no old facts to those that begin after it", async () => {
   const change = changeWithout(4, [3]);
   const balancers = new EventEmitter();
   const balancersAnswer = once(balancers, "answer");
   let standing = "before the step";
-  const access: LookAccess = {
-    settings: change.settings,
-    archive: "/nonexistent",
-    encryption: () => Promise.resolve(undefined),
-    hosts: (hosts) => looks.hosts(hosts),
-    // a host's facts are the reason for which it fails
-    host: (name, address) =>
-      ({
-        name,
-        address,
-        ask: async () => {
-          const seen = standing;
-          if (name in change.settings.loadBalancers) await balancersAnswer;
-          throw new Error(seen);
-        },
-      }) as unknown as RemoteHost,
-  };
-  const looks = new CachedLooks(access);
-  const leaverIn = async (look: ReturnType<CachedLooks["at"]>): Promise<string> =>
+  // a host's facts are the reason for which it fails
+  const { looks } = playedLooks(change.settings, async ({ name }) => {
+    const seen = standing;
+    if (name in change.settings.loadBalancers) await balancersAnswer;
+    throw new Error(seen);
+  });
+  const leaverIn = async (look: ReturnType<typeof looks.at>): Promise<string> =>
     JSON.stringify((await look).world.hosts[master(3)]);
 
   const beside = looks.at(change);

@@ -3,11 +3,9 @@
  * engine calls them; what a plan says is done on the site.
  */
 import type { Judgement } from "../../../../providers/change/judgement.ts";
-import type { LookAccess } from "../../../../providers/change/look-access.ts";
 import type { Step } from "../../../../providers/change/step.ts";
 import type { Change, ExtraFacts } from "../../../../providers/change/world.ts";
 import { declaredResources } from "../../../../providers/lifecycle/declared-resources.ts";
-import { CachedLooks } from "../../../../providers/lifecycle/look.ts";
 import { keptOutputs as keptOf } from "../../../../providers/lifecycle/outcome.ts";
 import { Lifecycle } from "../../../../providers/lifecycle/plan-apply-resume.ts";
 import type { Inputs, Outputs, ResourceKind } from "../../../../providers/lifecycle/resource-definition.ts";
@@ -17,6 +15,7 @@ import type { HostAddresses } from "../../../../providers/openshift/host/facts.t
 import { type Settings, checkSettings } from "../../../../providers/settings.ts";
 import { messageOf } from "../../../../providers/text/refusal.ts";
 import { budgetParts, probed } from "../../../change/world.ts";
+import { playedLooks } from "../../../lifecycle/played-looks.ts";
 import { Learning } from "../../../lifecycle/unrecorded.ts";
 import { inTexts } from "../../judged.ts";
 import type { Site, SiteMachine } from "./site.ts";
@@ -84,20 +83,7 @@ function sessionOf(
   notes: string[],
   planned: (label: string, steps: readonly Step[]) => void,
 ) {
-  const access: LookAccess = {
-    settings,
-    archive: "/nonexistent",
-    encryption: () => Promise.resolve(undefined),
-    hosts: (hosts) => looks.hosts(hosts),
-    host: (name, address) =>
-      ({
-        name,
-        address,
-        ask: (script: string, { what }: { what: string }) =>
-          Promise.resolve().then(() => ({ code: 0, stdout: site.answer(address, what, script), stderr: "", took: 1 })),
-      }) as unknown as ReturnType<LookAccess["host"]>,
-  };
-  const looks = new CachedLooks(access);
+  const { access, looks } = playedLooks(settings, ({ address, what, script }) => site.answer(address, what, script));
   const pages = {
     judged: (_label: string, judgement: Judgement) => notes.push(...inTexts(judgement).notes),
     planned: (_kind: unknown, label: string, steps: readonly Step[]) => {

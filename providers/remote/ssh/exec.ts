@@ -36,8 +36,14 @@ export function startCommand(connection: SshConnection, command: string, patienc
       late = true;
       reject(new StartTimeout("the host did not begin the command"));
     }, patience);
+    // ssh2 does not answer on a connection that is being closed
+    const forget = connection.onLost((cause) => {
+      clearTimeout(timer);
+      reject(cause);
+    });
     connection.client.exec(command, (error, channel) => {
       clearTimeout(timer);
+      forget();
       if (error) {
         reject(error);
         return;

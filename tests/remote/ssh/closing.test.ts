@@ -1,0 +1,18 @@
+/** A command that nobody waits for any more must not keep its process alive until its deadline. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { startSshd } from "../sshd.ts";
+
+test("closing the connections while a command waits for its log-in leaves no timer", async (context) => {
+  const sshd = await startSshd();
+  context.after(() => sshd.stop());
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
+  const before = timers();
+  const connections = new Connections(sshd.settings());
+  const host = connections.host({ name: "master-0.example.com", address: "127.0.0.1" });
+  const failed = assert.rejects(host.ask("sleep 5", { what: "waiting", deadline: 20 }), /waiting on master-0/);
+  await connections.close();
+  await failed;
+  assert.ok(timers() <= before, `${timers()} timers, and ${before} before`);
+});

@@ -33,6 +33,14 @@ const commands: Readonly<Record<string, Subcommand>> = {
     what: "the runs that changed something, and their steps",
     load: async () => (await import("./record.ts")).showRecordCommand,
   },
+  backup: {
+    what: "take a fresh set of backups, and change nothing else",
+    load: async () => (await import("./backup.ts")).backupCommand,
+  },
+  drill: {
+    what: "boot the newest set on this machine, closed off: --html, --json",
+    load: async () => (await import("./drill.ts")).drillCommand,
+  },
   restore: {
     what: "put a master's files back from a backup",
     load: async () => (await import("./restore.ts")).restoreCommand,

@@ -22,6 +22,21 @@ export function printOrWrite(text: string, output: string | undefined): void {
   else writeFileSync(output, text);
 }
 
+export const formOptions = { html: flagOption, json: flagOption, output: textOption };
+export type DocumentForm = "text" | "html" | "json";
+
+/** @throws Error when both flags are given */
+export function chosenForm({ html, json }: { readonly html: boolean; readonly json: boolean }): DocumentForm {
+  if (html && json) throw new Error("one form at a time");
+  return html ? "html" : json ? "json" : "text";
+}
+
+export const documentIn = <T>(
+  form: DocumentForm,
+  document: T,
+  pages: Readonly<Record<"text" | "html", (document: T) => string>>,
+): string => (form === "json" ? `${JSON.stringify(document, null, 2)}\n` : pages[form](document));
+
 /** Whether the question was answered with yes; stdin must be a terminal. */
 export async function askToConfirm(question: string): Promise<boolean> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr });

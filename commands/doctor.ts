@@ -2,12 +2,21 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
 import { preflight } from "../providers/preflight/resource.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { main, withProgress } from "../tools/say.ts";
-import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
+import {
+  type DocumentForm,
+  chosenForm,
+  documentIn,
+  formOptions,
+  printOrWrite,
+  stackOptions,
+  withUsage,
+} from "./command-line.ts";
 import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
 import { type Diagnosis, answerFor, diagnosisOf, hostStates, retirementOf } from "./documents/diagnosis.ts";
 import { projectFolder } from "./project.ts";
@@ -17,27 +26,20 @@ const usage = `usage: openshift-masters doctor [--html | --json] [--output <file
 Exit status: 0 when every master could be retired, at most with a risk to accept; 1 when something has to be mended first.`;
 
 interface DoctorOptions extends StackChoice {
-  readonly form: "text" | "html" | "json";
+  readonly form: DocumentForm;
   readonly output: string | undefined;
 }
 
 export const doctorOptions = (words: readonly string[]): DoctorOptions =>
   withUsage(usage, () => {
-    const options = { html: flagOption, json: flagOption, output: textOption, ...stackOptions };
-    const { values } = parseArgs({ args: [...words], options });
-    if (values.html && values.json) throw new Error("one form at a time");
-    const form = values.html ? "html" : values.json ? "json" : "text";
-    return { form, output: values.output, stack: values.stack, configFile: values["config-file"] };
+    const { values } = parseArgs({ args: [...words], options: { ...formOptions, ...stackOptions } });
+    return { form: chosenForm(values), output: values.output, stack: values.stack, configFile: values["config-file"] };
   });
 
 export async function doctorCommand(words: readonly string[]): Promise<number> {
   const options = doctorOptions(words);
   const diagnosis = await diagnose(options);
-  const text =
-    options.form === "json"
-      ? `${JSON.stringify(diagnosis, null, 2)}\n`
-      : (options.form === "html" ? diagnosisHtml : diagnosisText)(diagnosis);
-  printOrWrite(text, options.output);
+  printOrWrite(documentIn(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
   return diagnosis.masters.some(({ answer }) => answer === "no") ? 1 : 0;
 }
 
@@ -60,7 +62,8 @@ async function diagnose(options: DoctorOptions): Promise<Diagnosis> {
     if (first === undefined) throw new Refusal("settings", "no master is declared");
     const { world, change } = first;
     const answers = looks.map(({ answer }) => answer);
-    return diagnosisOf(world, change, hostStates(world, change, newestBackups(session.archive)), answers, new Date());
+    const hosts = hostStates(world, change, newestBackups(session.archive));
+    return { ...diagnosisOf(world, change, hosts, answers, new Date()), drills: await lastDrillsIn(session.archive) };
   } finally {
     await session.close();
   }

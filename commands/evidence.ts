@@ -25,6 +25,7 @@ export function evidenceOf(
 ): RunEvidence {
   const attempts: [RecordedRun, ...RecordedRun[]] = [chosen];
   for (const run of runs.slice(0, runs.indexOf(chosen)).toReversed()) {
+    if (run.begin?.only !== chosen.begin?.only) continue;
     // how one from the journals ended is not known
     const isOver = run.end?.result === "done" || run.fromJournals === true;
     if (isOver || !isSameRetirement(run, chosen)) break;

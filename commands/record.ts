@@ -35,7 +35,7 @@ interface RecordOptions extends StackChoice {
   readonly run: string | undefined;
   readonly commands: boolean;
   readonly all: boolean;
-  /** One run as a page for an auditor; without a name the newest. */
+  /** One run as a page for an auditor; without a name the newest that did more than a backup. */
   readonly html: boolean;
   readonly output: string | undefined;
   /** The hosts' journals are asked too. */
@@ -90,7 +90,8 @@ export async function showRecordCommand(words: readonly string[]): Promise<numbe
   const chosen = options.run === undefined ? undefined : findRun(all, options.run);
   if (options.html) {
     const sources = { lines: [...(others?.lines ?? []), ...lines], runs: all, archive, journals };
-    return writeRunPage(sources, chosen ?? runs.at(-1) ?? all.at(-1), options.output);
+    const newest = runs.findLast(({ begin }) => begin?.only === undefined) ?? all.at(-1);
+    return writeRunPage(sources, chosen ?? newest, options.output);
   }
   for (const line of chosen === undefined ? newestRuns(all, options) : linesOfRun(chosen, options)) console.log(line);
   if (unread > 0) console.log(`${unread} lines are cut short, or not ours`);

@@ -21,6 +21,7 @@ import {
   workFolder,
   workerHosts,
 } from "./cluster.ts";
+import { writeDrillPrograms } from "./drill-programs.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { makeFirstState, firstStateFolder } from "./golden.ts";
 import { isHealthy, lookAtLab, waitHealthy } from "./health.ts";
@@ -74,6 +75,7 @@ export async function resetLab(options: LabOptions = savedOptions()): Promise<La
     await removeHosts();
     await startHosts(hosts, programs, join(folder, "trees"), { shape, data: join(folder, "etcd") });
     writeStack(hosts, shape);
+    await writeDrillPrograms(stackFiles.programs, programs);
     saveLabOptions(options);
     await waitHealthy(hosts, shape);
   });

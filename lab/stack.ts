@@ -37,6 +37,7 @@ export const stackFiles = {
   inventory: join(workFolder, "hosts"),
   archive: join(workFolder, "backups"),
   state: join(workFolder, "state"),
+  programs: join(workFolder, "programs"),
 } as const;
 
 export interface LabOptions {
@@ -156,6 +157,7 @@ ${hostNamesWhere(hosts, (host) => host.startsWith("node-"))
   openshift-masters:backup:
     directory: /backup
     archive: ${stackFiles.archive}
+    programs: ${stackFiles.programs}
     keep: 7
     stamp: "lab"
   openshift-masters:acknowledge: []

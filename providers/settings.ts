@@ -156,6 +156,10 @@ export const settingsSchema = z.strictObject({
     encrypt: oneLine.optional(),
     identity: oneLine.optional(),
     rehearsal: z.union([z.boolean(), rehearsalHost]).default(true),
+    // true: every set that is taken is booted on this machine, and a run goes on only if it does
+    drill: z.boolean().default(false),
+    // a folder with openshift, oc, etcd and etcdctl for a drill; without it they are copied from the hosts
+    programs: oneLine.optional(),
   }),
   drain: z
     .strictObject({

@@ -2,6 +2,19 @@
 import { masterContent, prepareScript, streamScript } from "../providers/archive/archive-script.ts";
 import { backupPlace, namePattern } from "../providers/archive/names.ts";
 import { discardScript, sealScript, verifyScript } from "../providers/archive/shell.ts";
+import {
+  apiStartScript,
+  etcdStartScript,
+  memoryUsedScript,
+  namesScript,
+  programTrialScript,
+  publishedAuthoritiesScript,
+  snapshotRestoreScript,
+  unpackScript,
+} from "../providers/backup-drill/boot-scripts.ts";
+import { objectsProbe } from "../providers/backup-drill/objects.ts";
+import { programCopyScript, programProbe } from "../providers/backup-drill/programs.ts";
+import { opennessProbe, sandboxScript } from "../providers/backup-drill/sandbox-script.ts";
 import { packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "../providers/certificate-authority/script.ts";
 import { keptProbe } from "../providers/change/undeclared-facts.ts";
 import { proofProbe } from "../providers/cluster-proof/facts.ts";
@@ -53,6 +66,21 @@ const file = { path: "/etc/ansible/hosts", text: "[masters]\n", sha256: sampleHa
 
 const sampleKeptFile = { ...file, kept: ["hosts.before-120000-abcdef.orig"] };
 const server = { section: "backend api", server: "master0" };
+
+const sampleFiles = { host: sampleHost, read: () => undefined };
+const bootedMember = {
+  files: sampleFiles,
+  settings: { ETCD_NAME: sampleHost, ETCD_INITIAL_ADVERTISE_PEER_URLS: endpoint },
+};
+const bootedMaster = {
+  files: sampleFiles,
+  server: `https://${api}`,
+  addresses: [],
+  serving: { certFile: "/a.crt", keyFile: "/a.key", clientCA: "/ca.crt" },
+  etcd: { urls: [endpoint], certFile: "/a.crt", keyFile: "/a.key", ca: "/ca.crt" },
+  prefix: "/kubernetes.io/",
+  admin: { authority: "", certificate: "" },
+};
 
 /** By the names of the functions that compose them. */
 export const hostScripts = (): Record<string, string> => ({
@@ -168,4 +196,17 @@ export const hostScripts = (): Record<string, string> => ({
   volumeProbe: volumeProbe(["192.0.2.1", "192.0.2.4"]),
   endpointScript: endpointScript("192.0.2.4"),
   leaseScript: leaseScript("192.0.2.1", "192.0.2.4"),
+  sandboxScript: sandboxScript({ bytes: 1000, addresses: ["192.0.2.1"], programs: { oc: "/usr/bin/oc" } }),
+  opennessProbe,
+  programProbe: programProbe("openshift"),
+  programCopyScript: programCopyScript("oc"),
+  programTrialScript: programTrialScript("etcd"),
+  unpackScript: unpackScript(1000, true, ["/etc/etcd"]),
+  namesScript: namesScript("127.0.0.1 localhost\n"),
+  snapshotRestoreScript: snapshotRestoreScript(bootedMember, 1000),
+  etcdStartScript: etcdStartScript(bootedMaster, bootedMember, endpoint, 60),
+  publishedAuthoritiesScript: publishedAuthoritiesScript(bootedMaster, endpoint),
+  apiStartScript: apiStartScript(bootedMaster, 60),
+  objectsProbe: objectsProbe(bootedMaster.server),
+  memoryUsedScript,
 });

@@ -12,7 +12,7 @@ import { runChecks } from "./check.ts";
 
 const root = join(import.meta.dirname, "..");
 /** The main jobs; every other story on the lab takes minutes of its own, and waits for `--all`. */
-const mainStories = ["tests/lab/decommission.test.ts", "tests/lab/nodes.test.ts", "tests/lab/replace.test.ts"];
+const mainStories = ["decommission", "drill", "nodes", "replace"].map((name) => `tests/lab/${name}.test.ts`);
 /** Milliseconds that each file took the last time on this machine, by its path. */
 const timesFile = join(cacheFolder(), "test-times.json");
 

@@ -1,5 +1,7 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
-import { pageColumns, roundDuration, shortNames, wrapText } from "../../providers/pages/layout.ts";
+import type { DrillSummary } from "../../providers/backup-drill/report.ts";
+import { countedNoun, pageColumns, roundDuration, shortNames, wrapText } from "../../providers/pages/layout.ts";
+import { ownCommand } from "../../providers/text/own-command.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
@@ -40,6 +42,20 @@ function daysUntil(made: string, end: string | undefined): string {
 const ageOf = (made: string, at: string | undefined): string =>
   at === undefined ? "none here" : days(at, made) === 0 ? "today" : `${days(at, made)} days old`;
 
+/** When a backup was last booted, and a failure since. */
+function drillLines({ made, drills }: Diagnosis): string[] {
+  if (drills === undefined) return [];
+  const { passed, failed } = drills;
+  const told = ({ at, set, says }: DrillSummary): string => {
+    const ago = days(at, made) === 0 ? "" : `, ${countedNoun(days(at, made), "day")} ago`;
+    return `${at.slice(0, 16).replace("T", " ")} UTC${ago}, the set ${set}: ${says}`;
+  };
+  return [
+    ...(failed === undefined ? [] : [`FAILED ${told(failed)}`]),
+    passed === undefined ? `never here: \`${ownCommand("drill")}\` tries it` : told(passed),
+  ];
+}
+
 /** Each text once, below the masters that it applies to, in the order in which the texts first occur. */
 function byMasters(
   masters: readonly RetirementAnswer[],
@@ -62,7 +78,8 @@ interface PageSection {
   readonly verbatim?: true;
 }
 
-function sectionsOf({ masters }: Diagnosis): PageSection[] {
+function sectionsOf(diagnosis: Diagnosis): PageSection[] {
+  const { masters } = diagnosis;
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
   const accept = byMasters(
     masters,
@@ -76,6 +93,7 @@ function sectionsOf({ masters }: Diagnosis): PageSection[] {
       (answer) => answer.against,
       (names) => `Against retiring ${names}`,
     ),
+    { title: "A backup was last booted", lines: drillLines(diagnosis) },
     { title: "To know", lines: masters.length > 1 ? notes : [] },
     ...accept.map((section) => ({ ...section, verbatim: true as const })),
   ].filter(({ lines }) => lines.length > 0);

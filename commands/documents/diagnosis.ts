@@ -1,5 +1,6 @@
 /** How a cluster stands, and which of its masters could be retired now. */
 import { z } from "zod";
+import { lastDrillsSchema } from "../../providers/backup-drill/look-drills.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { filterKeys } from "../../providers/collections.ts";
@@ -45,6 +46,7 @@ export const diagnosisSchema = z
     standing: textSchema,
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),
+    drills: lastDrillsSchema.optional().describe("When a backup was last booted"),
   })
   .describe("What `openshift-masters doctor` found");
 

@@ -66,6 +66,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
     ["Masters before", list([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
     ["Masters to stay", list(begin?.stays)],
     ...(begin?.nodes === undefined ? [] : [["Nodes to retire", list(begin.nodes)] as const]),
+    ...run.hosts.flatMap(({ state, reason }) => (state === "booted" ? [["Backups booted", reason] as const] : [])),
   ];
   const all = [...run.steps.values()];
   const hosts = shortNames(all.map(({ begin: step }) => step.host));
@@ -105,6 +106,6 @@ const backupRow = ({ host, archive, sha256, bytes }: RunBackup): Markup =>
     <td class="time">${bytes}</td>
   </tr> `;
 
-const backupsTable = (backups: readonly RunBackup[]): Markup =>
+export const backupsTable = (backups: readonly RunBackup[]): Markup =>
   html`<h2>Backups</h2>
     ${htmlTable(["Host", "File", "SHA-256"], backups.map(backupRow), "Bytes")}`;

@@ -68,3 +68,6 @@ function mustMatch(what: string, value: string, pattern: RegExp): void {
       `refusing to take a backup: ${what} ${JSON.stringify(value)} does not match ${pattern.source}`,
     );
 }
+
+/** Of a backup's file: `20261124-213301-a1b2c3`, when and by which run; empty for any other name. */
+export const backupRunIn = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";

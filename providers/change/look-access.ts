@@ -11,4 +11,5 @@ export interface LookAccess {
   host(name: string, address: string): RemoteHost;
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
   encryption(): Promise<unknown>;
+  once<T>(name: string, work: () => Promise<T>): Promise<T>;
 }

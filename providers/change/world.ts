@@ -66,6 +66,8 @@ export interface LocalFacts {
   readonly freeForArchive: number | undefined;
   /** Why nothing can be encrypted to the key of `backup.encrypt`; undefined when it can, or need not. */
   readonly keyFlaw: string | undefined;
+  /** Why the drill of `backup.drill` cannot be done here. */
+  readonly drillFlaw?: string;
 }
 
 /** Facts that are only read for resources that ask for them. Asking for `nodes` only renews them. */

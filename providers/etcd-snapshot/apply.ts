@@ -12,6 +12,7 @@ import { fetchBackup } from "../archive/remote/fetch.ts";
 import { type ArrivedFile, megabytes } from "../archive/remote/receive.ts";
 import { removeOldBackups } from "../archive/remote/retention.ts";
 import { orDiscard, parseAnswer } from "../archive/remote/verify-copy.ts";
+import type { DrillSummary } from "../backup-drill/report.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { type BackupOptions, backupOptions } from "../master-backup/apply.ts";
@@ -43,6 +44,8 @@ export interface SnapshotRecord extends StoredCopy {
   /** ISO, UTC. */
   takenAt: string;
   v2: StoredCopy | null;
+  /** With `backup.drill`: how its set booted. */
+  drill?: DrillSummary;
 }
 
 export interface SnapshotOptions extends BackupOptions {

@@ -1,4 +1,5 @@
 /** Plans the snapshot of etcd, and the backups of its configuration. */
+import { planDrill } from "../backup-drill/plan.ts";
 import { leavingMasterFacts, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
@@ -62,6 +63,7 @@ export const planSnapshot: Planner = (world, change) => {
       title: `${scope}; ${describePlannedRehearsal(change)}${named || !hasRole(change.stays, best.host, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
       commands: [`etcdctl --endpoints ${endpoint} snapshot save /var/lib/etcd/… (${describeEtcdctlPlace(via, pod)})`],
     },
+    ...planDrill(world, change),
   ];
 };
 

@@ -1,39 +1,52 @@
 /**
  * The data of etcd, from one healthy surviving member, and /etc/etcd of each (vendor's 5.2.1.2). create/update take a
- * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered; delete forgets.
- * Nothing behind it runs when any check fails.
+ * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered and no later one
+ * stands for it; delete forgets. With `backup.drill` the set is booted too. Nothing behind it runs when any check fails.
  */
 import { lostBackups } from "../archive/remote/local-archive.ts";
+import { applyDrill } from "../backup-drill/apply.ts";
+import type { Step } from "../change/step.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import type { BackupRecord } from "../master-backup/apply.ts";
+import { type BackupRecord, withLaterArchives } from "../master-backup/apply.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { type SnapshotRecord, applySnapshot } from "./apply.ts";
+import { orLaterSnapshot } from "./look.ts";
 import { planSnapshot } from "./plan.ts";
 
 export const etcdSnapshot = {
   type: "EtcdSnapshot",
   name: "snapshot",
   beside: "MasterBackup",
-  /** `stamp`: another one takes a fresh snapshot. */
-  inputs: ({ backup: { stamp } }) => ({ stamp }),
+  /** A change of either takes a fresh snapshot. */
+  inputs: ({ backup: { stamp, drill } }) => ({ stamp, ...(drill && { drill }) }),
   outputs: ["snapshot", "configs"],
   list: "masters",
-  also: ["stamp"],
+  also: ["stamp", "drill"],
   plan: planSnapshot,
   brief: (steps, _world, change) => {
     const from = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
-    return { what: "snapshot", on: `etcd, from ${hostsInBrief(from, change)}; /etc/etcd of each member` };
+    const booted = steps.flatMap((step) =>
+      step.do === "drill" ? `; then booted here, as ${hostsInBrief([step.master], change)}` : [],
+    );
+    return {
+      what: "snapshot",
+      on: `etcd, from ${hostsInBrief(from, change)}; /etc/etcd of each member${booted.join("")}`,
+    };
   },
   always: true,
-  actions: { snapshot: { apply: applySnapshot, changes: "nothing" } },
+  actions: { snapshot: { apply: applySnapshot, changes: "nothing" }, drill: { apply: applyDrill, changes: "nothing" } },
   remember: (records, before) => ({
-    snapshot: records.find(({ step }) => step.do === "snapshot")?.record ?? before["snapshot"],
+    snapshot: snapshotAmong(records) ?? before["snapshot"],
     configs: {
       ...(before["configs"] as object | undefined),
       ...Object.fromEntries(
         records.filter(({ step }) => step.do === "backup").map(({ step, record }) => [step.host, record]),
       ),
     },
+  }),
+  superseded: async ({ snapshot, configs }) => ({
+    ...(snapshot !== undefined && { snapshot: await orLaterSnapshot(snapshot as SnapshotRecord) }),
+    configs: await withLaterArchives(configs, "etcd-config"),
   }),
   lost: async (outputs) => {
     const snapshot = outputs["snapshot"] as SnapshotRecord | undefined;
@@ -42,3 +55,9 @@ export const etcdSnapshot = {
     return lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : []), ...configs], "a fresh snapshot");
   },
 } satisfies ResourceKind;
+
+/** The snapshot's record, with that of its drill. */
+function snapshotAmong(records: readonly { step: Step; record: object }[]): object | undefined {
+  const [snapshot, drill] = ["snapshot", "drill"].map((kind) => records.find(({ step }) => step.do === kind)?.record);
+  return snapshot && { ...snapshot, ...(drill && { drill }) };
+}

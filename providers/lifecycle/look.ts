@@ -7,6 +7,7 @@ import { askForInventory } from "../ansible-inventory/look.ts";
 import { missingMasters } from "../ansible-inventory/plan-return.ts";
 import { archivedAuthorities } from "../archive/remote/archived-authority.ts";
 import { freeBytesFor } from "../archive/remote/local-archive.ts";
+import { flawOfDrill } from "../backup-drill/look.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
@@ -284,7 +285,11 @@ export class CachedLooks {
 
   async #local(): Promise<LocalFacts> {
     const keyFlaw = await this.#session.encryption().then(() => undefined, messageOf);
-    return { keyFlaw, freeForArchive: await freeBytesFor(this.#session.archive) };
+    const { settings, archive } = this.#session;
+    const drillFlaw = settings.backup.drill
+      ? await this.#session.once("drill", () => flawOfDrill(settings))
+      : undefined;
+    return { keyFlaw, freeForArchive: await freeBytesFor(archive), ...(drillFlaw !== undefined && { drillFlaw }) };
   }
 
   #inventory(change: Change): Promise<InventoryFacts | Unreachable> {

@@ -342,7 +342,8 @@ export class Lifecycle {
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
-      const lost = kind.always === true ? ((await kind.lost?.(props)) ?? []) : [];
+      const superseded = await kind.superseded?.(props);
+      const lost = (await kind.lost?.({ ...props, ...superseded })) ?? [];
       const undone = [...lost, ...steps.map(stepLabel)];
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
@@ -357,6 +358,7 @@ export class Lifecycle {
       const carried = kind.carry?.(world, change, props, props) ?? {};
       return {
         ...filterKeys(props, (key) => key !== "notes"),
+        ...superseded,
         ...facts,
         ...carried,
         pending: [...new Set([...textListIn(props["pending"]), ...undone])],

@@ -65,6 +65,8 @@ export interface ResourceKind {
   facts?(world: World, change: Change, inputs: Inputs, before?: Outputs): Outputs;
   /** What the records of the steps become among the outputs. `back`: masters that are retired no more. */
   remember?(records: readonly { step: Step; record: object }[], before: Outputs, back?: readonly string[]): Outputs;
+  /** Its outputs that name files, with later files in place of those that are gone or altered. */
+  superseded?(outputs: Outputs): Promise<Outputs>;
   /** Which of the files in its outputs are gone or altered; one line each. */
   lost?(outputs: Outputs): Promise<string[]>;
   /** Drift that `read` reports and no update mends. */

@@ -16,7 +16,7 @@ import { currentMoment, elapsedSince } from "../remote/machine/clock.ts";
 import { engineAnswers, requireEngine } from "../remote/machine/engine.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { withTiming } from "../remote/machine/timings.ts";
-import { RunRecord } from "../remote/record/run-record.ts";
+import { RunRecord, type RunSubject } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
 import type { LogInSettings, Settings } from "../settings.ts";
 import { Interruption } from "./interruption.ts";
@@ -47,13 +47,16 @@ export class Session {
   #learnt = nothingLearnt;
   readonly #looks = new CachedLooks(this);
   #lock: Promise<Lock> | undefined;
-  #encryption: Promise<Encryption | undefined> | undefined;
+  readonly #once = new Map<string, Promise<unknown>>();
+  readonly #only: RunSubject["only"];
   /** The SSH settings of hosts whose lines were deleted. */
   readonly #logIns: Record<string, LogInSettings> = {};
   #steps = 0;
 
-  constructor(settings: Settings) {
+  /** @param only for the record: the run is no `up` */
+  constructor(settings: Settings, only?: RunSubject["only"]) {
     this.settings = settings;
+    this.#only = only;
     this.pages = new RunPages(this.archive);
     const say = (text: string): void => void this.pages.log.page(text);
     this.record = new RunRecord(this.archive, this.run, say);
@@ -104,7 +107,17 @@ export class Session {
   /** The key for the off-host copies, if they are encrypted. @throws Refusal for an invalid key file */
   encryption(): Promise<Encryption | undefined> {
     const { encrypt } = this.settings.backup;
-    return (this.#encryption ??= encrypt === undefined ? Promise.resolve(undefined) : readEncryption(encrypt));
+    return this.once("encryption", async () => (encrypt === undefined ? undefined : readEncryption(encrypt)));
+  }
+
+  /** Work that is done once in a run, whoever asks for it; after a failure it is tried again. */
+  once<T>(name: string, work: () => Promise<T>): Promise<T> {
+    const known = this.#once.get(name) as Promise<T> | undefined;
+    if (known !== undefined) return known;
+    const begun = work();
+    this.#once.set(name, begun);
+    begun.catch(() => this.#once.delete(name));
+    return begun;
   }
 
   /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
@@ -138,6 +151,7 @@ export class Session {
       ...(members.length > 0 && { members }),
       ...(leavingNodes && { nodes: Object.keys(leavingNodes) }),
       ...(returns && { returns: Object.keys(returns) }),
+      ...(this.#only && { only: this.#only }),
     });
   }
 

@@ -12,6 +12,7 @@ const mostTranscript = 2 ** 21;
 const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   backup: 4,
   snapshot: 6,
+  drill: 20,
   "hand-over": 4,
   balance: 7,
   "put-back": 3,

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { createGunzip } from "node:zlib";
+import { z } from "zod";
 import { serialFiles } from "../archive/archive-entries.ts";
 import {
   type ArchiveContent,
@@ -22,10 +23,12 @@ import type { Encryption } from "../archive/remote/encrypt.ts";
 import { RawJson, type StoredFile } from "../archive/remote/local-archive.ts";
 import { type ArrivedFile, megabytes, receiveFile } from "../archive/remote/receive.ts";
 import { removeOldBackups } from "../archive/remote/retention.ts";
+import { storedFileSchema, successorOfLost } from "../archive/remote/stored-sets.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import { orDiscard, checkCounts, sealOnHost, storedBackup, parseAnswer } from "../archive/remote/verify-copy.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import { awaitValues } from "../collections.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 
@@ -242,10 +245,24 @@ export const backupOptions = async ({ session, change, say }: StepContext): Prom
   say,
 });
 
-/** The step of a plan. */
-export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
+/** The step of a plan. A run takes each archive once: a drill waits for the same ones, or takes them. */
+export function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { what: kind, mounted = [], leftOut = [] } = step;
   const content =
     kind === "master" ? { ...masterContent, paths: [...masterContent.paths, ...mounted] } : etcdConfigContent;
-  return takeArchive(hostOfChange(context, step.host), { ...(await backupOptions(context)), kind, content, leftOut });
+  return context.session.once(`backup ${kind} ${step.host}`, async () =>
+    takeArchive(hostOfChange(context, step.host), { ...(await backupOptions(context)), kind, content, leftOut }),
+  );
 }
+
+const archiveManifest = storedFileSchema.extend({ files: z.number() });
+
+/** The same records by host, each lost one replaced by a later backup of that host, if there is one. */
+export const withLaterArchives = (
+  records: unknown,
+  kind: ArchiveOptions["kind"],
+): Promise<Record<string, BackupRecord>> =>
+  awaitValues(
+    (records ?? {}) as Record<string, BackupRecord>,
+    async (record) => (await successorOfLost(record, kind, archiveManifest)) ?? record,
+  );

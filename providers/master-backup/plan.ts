@@ -2,7 +2,7 @@
 import { masterContent } from "../archive/archive-script.ts";
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
-import type { Change, Planner, World } from "../change/world.ts";
+import type { Change, World } from "../change/world.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
@@ -22,7 +22,7 @@ declare module "../change/step.ts" {
 }
 
 /** A fresh, verified set of every master that can be reached; the leaving ones first of all. */
-export const planBackups: Planner = (world, change) =>
+export const planBackups = (world: World, change: Change): Step<"backup">[] =>
   [
     ...Object.keys(withRole(change.leaves, "master")).filter(
       (name) => leavingMasterFacts(world, change, name) !== undefined,
@@ -30,7 +30,7 @@ export const planBackups: Planner = (world, change) =>
     ...stayingMasters(change),
   ].map((host) => backupStep(host, world, change));
 
-function backupStep(host: string, world: World, change: Change): Step {
+function backupStep(host: string, world: World, change: Change): Step<"backup"> {
   const facts = world.hosts[host];
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, keep, encrypt } = change.settings.backup;

@@ -1,11 +1,11 @@
 /**
  * The backups of every master: /etc/origin, /etc/sysconfig, /etc/etcd and what belongs to them (vendor's 5.2.1.1).
  * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
- * altered; delete forgets. It never removes a backup.
+ * altered and no later one stands for it; delete forgets. It never removes a backup.
  */
 import { lostBackups } from "../archive/remote/local-archive.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { type BackupRecord, backUp } from "./apply.ts";
+import { backUp, type BackupRecord, withLaterArchives } from "./apply.ts";
 import { planBackups } from "./plan.ts";
 
 export const masterBackup = {
@@ -29,6 +29,7 @@ export const masterBackup = {
       ...Object.fromEntries(records.map(({ step, record }) => [step.host, record])),
     },
   }),
+  superseded: async ({ backups }) => ({ backups: await withLaterArchives(backups, "master") }),
   lost: (outputs) =>
     lostBackups(
       Object.values((outputs["backups"] ?? {}) as Record<string, BackupRecord>),

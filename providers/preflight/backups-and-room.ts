@@ -1,4 +1,4 @@
-/** The backups need room on the hosts and on this machine, and a usable key if they are encrypted. */
+/** The backups need room on the hosts and on this machine, a usable key if they are encrypted, and namespaces if they are booted. */
 import type { PreflightCheck } from "../change/judgement.ts";
 import { sumOf } from "../collections.ts";
 import { isReachable } from "../openshift/host/facts.ts";
@@ -17,7 +17,7 @@ export const checkBackupRoom: PreflightCheck = (world, change) => {
     return [{ name, free: facts.freeForBackup, need: 2 * facts.backupNeed + 2 * data, files: facts.backupNeed, data }];
   });
   const here = 2 * (sumOf(needs, (host) => host.files) + Math.max(0, ...needs.map((host) => host.data)));
-  const { freeForArchive, keyFlaw } = world.local;
+  const { freeForArchive, keyFlaw, drillFlaw } = world.local;
   const refusals: Refusal[] = [];
   const requireRoom = (name: string, folder: string, free: number | undefined, need: number, or = ""): void => {
     if (free === undefined || free >= need) return;
@@ -27,5 +27,6 @@ export const checkBackupRoom: PreflightCheck = (world, change) => {
   for (const { name, free, need } of needs) requireRoom(name, directory, free, need);
   requireRoom("this machine", archive, freeForArchive, here, ", or name another backup.archive");
   if (keyFlaw !== undefined) refusals.push(new Refusal("backup-encrypt", keyFlaw));
+  if (drillFlaw !== undefined) refusals.push(new Refusal("drill-impossible", drillFlaw));
   return { refusals };
 };

@@ -204,6 +204,11 @@ type BackupCode =
   | "backup-identity"
   | "backup-altered"
   | "backup-misnamed"
+  | "no-backup"
+  | "backup-foreign"
+  | "backup-authority"
+  | "drill-failed"
+  | "drill-impossible"
   | "snapshot-unsafe"
   | "restore-unsafe"
   | "record-unwritable";

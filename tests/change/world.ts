@@ -710,6 +710,7 @@ export function worldAfter(world: World, step: Step): World {
   switch (step.do) {
     case "backup":
     case "snapshot":
+    case "drill":
     case "report":
     case "destroy-credentials":
     case "prove-cluster":

@@ -13,6 +13,7 @@ export function playedLooks(
     settings,
     archive: "/nonexistent",
     encryption: () => Promise.resolve(undefined),
+    once: (_name, work) => work(),
     hosts: (hosts) => looks.hosts(hosts),
     host: (name, address) =>
       ({

@@ -2,7 +2,8 @@
 import { lstat, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { type BackupKind, namePattern } from "../names.ts";
+import type { BackupKind } from "../names.ts";
+import { type ListedBackup, backupsAmong } from "../sets.ts";
 import { manifestPath, readManifest, syncFolderOf } from "./local-archive.ts";
 
 const verified = z.object({
@@ -22,28 +23,20 @@ export async function removeOldBackups(
   keep: number,
   say: (text: string) => void,
 ): Promise<void> {
-  const names = await readdir(folder);
-  const ofKind = (kind: BackupKind) => {
-    const pattern = new RegExp(`^${namePattern(kind, hostName)}(?:\\.age)?$`);
-    return names.filter((name) => pattern.test(name));
-  };
-  const [counted, ...parts] = kinds.map(ofKind);
-  const whole: string[] = [];
-  for (const name of counted ?? []) if (await isVerified(join(folder, name))) whole.push(name);
-  for (const old of whole.sort((a, b) => (backupRunIn(a) < backupRunIn(b) ? 1 : -1)).slice(keep)) {
-    const gone = [old, ...parts.flat().filter((name) => backupRunIn(name) === backupRunIn(old))];
+  const all = backupsAmong(await readdir(folder), folder, hostName).filter(({ kind }) => kinds.includes(kind));
+  const whole: ListedBackup[] = [];
+  for (const file of all) if (file.kind === kinds[0] && (await isVerified(file.archive))) whole.push(file);
+  for (const old of whole.sort((a, b) => (a.set < b.set ? 1 : -1)).slice(keep)) {
+    const parts = all.filter(({ kind, set }) => kind !== old.kind && set === old.set);
     // the archive first: a manifest alone is ignored, but an archive without its manifest would never be removed
-    for (const name of gone) {
-      await rm(join(folder, name), { force: true });
-      await rm(manifestPath(join(folder, name)), { force: true });
-      say(`${hostName}: ${keep} are kept: removed ${join(folder, name)}`);
+    for (const { archive } of [old, ...parts]) {
+      await rm(archive, { force: true });
+      await rm(manifestPath(archive), { force: true });
+      say(`${hostName}: ${keep} are kept: removed ${archive}`);
     }
   }
   await syncFolderOf(join(folder, "any"));
 }
-
-/** `20261124-213301-a1b2c3`: when, and by which run. */
-const backupRunIn = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\./.exec(name)?.[1] ?? "";
 
 async function isVerified(archive: string): Promise<boolean> {
   const manifest = verified.safeParse(await readManifest(archive));

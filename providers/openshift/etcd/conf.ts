@@ -2,6 +2,7 @@
  * `/etc/etcd/etcd.conf`: reads values, and takes a member out of ETCD_INITIAL_CLUSTER (`name=peerURL,…`) or puts one
  * in. Only the line that takes effect changes; etcd needs no restart for it.
  */
+import { mapValues } from "../../collections.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { appendItem, dropItems, effectiveAssignment, itemsOf, setValue } from "../../text/shell-assignments.ts";
@@ -69,6 +70,17 @@ export function dropMember(
     ).at(`line ${line}`);
   }
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
+}
+
+/** Keys of one file that are read; etcd has about 70. */
+const mostSettings = 200;
+
+/** Every `ETCD_…` that the file sets. @throws Refusal naming the line where a value is not plain */
+export function etcdSettingsIn(conf: string, reader: ConfReader): Record<string, string> {
+  const keys = new Set(conf.match(/\bETCD_[A-Z0-9_]+(?=[ \t]*=)/g));
+  if (keys.size > mostSettings)
+    throw new Refusal("assignment-not-plain", `it names more than ${mostSettings} variables of etcd; is it etcd's?`);
+  return mapValues(Object.fromEntries([...keys].map((key) => [key, key])), (key) => readers[reader](conf, key)?.value);
 }
 
 /** The member that a master's own file describes. @throws Refusal when it lacks a name or a peer URL */

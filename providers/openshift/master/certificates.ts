@@ -52,7 +52,7 @@ export function certificateFacts(text: string): CertificateFacts[] {
     else current?.push(line);
   }
   return [...byPath].map(([path, lines]) => {
-    const certificates = certificatesIn(lines.join("\n")).flatMap((pem) => readCertificate(pem) ?? []);
+    const certificates = certificatesOfFile(lines.join("\n"));
     const ends = certificates.flatMap((certificate) => expiryOf(certificate) ?? []);
     const names = path === apiCertificatePath ? certificates.slice(0, 1).flatMap(subjectNames) : [];
     return { path, ends: ends.length === 0 ? undefined : Math.max(...ends), ...(names.length > 0 && { names }) };
@@ -60,7 +60,7 @@ export function certificateFacts(text: string): CertificateFacts[] {
 }
 
 /** The same of files that were read whole. */
-export function certificateFactsOf(files: readonly FileFacts[]): CertificateFacts[] {
+export function certificateFactsOf(files: readonly Pick<FileFacts, "path" | "text">[]): CertificateFacts[] {
   const printed = files.map(({ path, text }) => [
     path,
     ...certificatesIn(text).slice(0, path.endsWith("/ca.crt") ? mostPerFile : 1),
@@ -77,6 +77,10 @@ export function trustedHashes(file: FileFacts | undefined): string[] {
 
 const certificatesIn = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+
+/** Those that can be read, in their order. */
+export const certificatesOfFile = (text: string): X509Certificate[] =>
+  certificatesIn(text).flatMap((pem) => readCertificate(pem) ?? []);
 
 function readCertificate(pem: string): X509Certificate | undefined {
   try {

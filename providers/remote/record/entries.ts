@@ -36,6 +36,8 @@ export interface RunBegins {
   readonly nodes?: readonly string[];
   /** Names of retired masters that come back; absent: none. */
   readonly returns?: readonly string[];
+  /** The run is one of the command `backup`, and does nothing else. */
+  readonly only?: "backup";
 }
 
 export interface RunEnds {
@@ -95,10 +97,10 @@ export interface CommandEnds extends Omit<CommandBegins, "state" | "command"> {
   readonly seconds: number;
 }
 
-/** A host was left behind, or its step was found done after a lost answer. */
+/** A host was left behind, its step was found done after a lost answer, or backups were booted on it. */
 export interface HostNote {
   readonly kind: "host";
-  readonly state: "left behind" | "read back";
+  readonly state: "left behind" | "read back" | "booted";
   readonly resource: string;
   readonly host: string;
   readonly reason: string;

@@ -34,6 +34,7 @@ export interface RunSubject {
   readonly members?: readonly string[];
   readonly nodes?: readonly string[];
   readonly returns?: readonly string[];
+  readonly only?: "backup";
 }
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -145,6 +146,18 @@ export class RunRecord {
         resource,
         host,
         reason: `it shows done: ${recordedText(title)}`,
+      });
+  }
+
+  /** The run's backups were booted: what came of it. */
+  booted(host: string, result: string): void {
+    if (this.#isOpen)
+      this.#writer.write({
+        kind: "host",
+        state: "booted",
+        resource: "EtcdSnapshot",
+        host,
+        reason: recordedText(result),
       });
   }
 

@@ -45,7 +45,7 @@ export function runTable(runs: readonly RecordedRun[], isAlive: (run: RecordedRu
     time(run.begin?.at ?? run.last),
     whoRan(run),
     commit(run.begin?.program ?? "unknown"),
-    namesInShort(run.begin && whoLeaves(run)),
+    run.begin?.only === "backup" ? "– (backup)" : namesInShort(run.begin && whoLeaves(run)),
     String(run.steps.size),
     String(run.commands.size),
     runEndInWords(run, isAlive(run)),

@@ -1,0 +1,99 @@
+/** `backup`: takes a fresh set of the declared hosts, and changes nothing else. It needs neither pulumi nor its state. */
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import type { Step } from "../providers/change/step.ts";
+import type { Change, World } from "../providers/change/world.ts";
+import { etcdSnapshot } from "../providers/etcd-snapshot/resource.ts";
+import { type StepProgress, carryOutSteps } from "../providers/lifecycle/apply-carry-out.ts";
+import { changeFromInputs } from "../providers/lifecycle/change-from-inputs.ts";
+import { Session } from "../providers/lifecycle/session.ts";
+import { hostsInService } from "../providers/master-backup/in-service.ts";
+import { masterBackup } from "../providers/master-backup/resource.ts";
+import { addressesOf, stayingMasters } from "../providers/openshift/host/roles.ts";
+import { countedNoun } from "../providers/pages/layout.ts";
+import { ownCommand } from "../providers/text/own-command.ts";
+import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { main, showProgress, withProgress } from "../tools/say.ts";
+import { flagOption, stackOptions, withUsage } from "./command-line.ts";
+import { projectFolder } from "./project.ts";
+import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
+
+const usage = `usage: ${ownCommand("backup", "[--quiet]")} [--stack <name> | --config-file <path>]
+Exit status: 0 when every declared master and etcd are backed up; 1 when anything is missing: what could be taken, was.`;
+
+export const backupCommandOptions = (words: readonly string[]): StackChoice & { readonly quiet: boolean } =>
+  withUsage(usage, () => {
+    const { values } = parseArgs({ args: [...words], options: { quiet: flagOption, ...stackOptions } });
+    return { quiet: values.quiet, stack: values.stack, configFile: values["config-file"] };
+  });
+
+export async function backupCommand(words: readonly string[]): Promise<number> {
+  const options = backupCommandOptions(words);
+  const settings = await settingsOfStack(options, process.env);
+  process.chdir(projectFolder());
+  const session = new Session(settings, "backup");
+  try {
+    const set = `${session.date}-${session.run}`;
+    const { done, troubles } = await (options.quiet
+      ? takeSet(session, () => undefined)
+      : withProgress(`taking the set ${set}`, () => takeSet(session, showProgress)));
+    if (troubles.length > 0) {
+      process.stderr.write(`${troubles.join("\n")}\nthe set ${set} in ${session.archive} has ${stepsInWords(done)}\n`);
+      return 1;
+    }
+    if (!options.quiet)
+      console.log(`the set ${set} is verified, on the hosts and in ${session.archive}: ${stepsInWords(done)}`);
+    return 0;
+  } finally {
+    await session.connections.tellJournals();
+    await session.close();
+  }
+}
+
+/** Masters and etcd side by side; where one fails, the other is taken all the same. */
+async function takeSet(session: Session, say: (text: string) => void): Promise<{ done: Step[]; troubles: string[] }> {
+  await session.encryption();
+  const first = await lookAtDeclared(session);
+  if (stayingMasters(first.change).length === 0)
+    throw new Refusal("nobody-answers", `nothing was backed up:\n${first.missed.join("\n")}`);
+  await session.permit(first.change);
+  // another run may have ended while the lock was taken
+  const { world, change, missed } = await lookAtDeclared(session);
+  const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
+  const context = { session, change, learnt: session.learnt, say: () => undefined };
+  const note = (step: Step, took: string): void => say(`${step.host}: ${takenBy(step)}, ${took}`);
+  const failures = await Promise.all(
+    [masterBackup, etcdSnapshot].map(async ({ type, plan }) => {
+      try {
+        const steps = plan(world, change);
+        await carryOutSteps(
+          context,
+          { resource: type, steps, refused: () => undefined, begin: () => undefined, note },
+          progress,
+        );
+        session.record.ended(type, type === masterBackup.type ? missed[0] : undefined);
+        return [];
+      } catch (error) {
+        session.record.ended(type, error);
+        return [messageOf(error)];
+      }
+    }),
+  );
+  return { done: [...progress.done], troubles: [...new Set([...missed, ...failures.flat()])] };
+}
+
+async function lookAtDeclared(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {
+  const inputs = { masters: addressesOf(session.settings.masters) };
+  const { world, change } = await session.look(changeFromInputs(masterBackup, session.settings, inputs));
+  return { world, ...hostsInService(world, change) };
+}
+
+const takenBy = (step: Step): string => (step.do === "backup" ? step.what : step.do);
+
+function stepsInWords(done: readonly Step[]): string {
+  const count = (what: string): number => done.filter((step) => takenBy(step) === what).length;
+  const snapshot = count("snapshot") === 0 ? "no snapshot" : "a snapshot";
+  return `${countedNoun(count("master"), "master")}, ${countedNoun(count("etcd-config"), "member")}, ${snapshot}${count("drill") === 0 ? "" : "; it has booted"}`;
+}
+
+if (process.argv[1] === join(import.meta.dirname, "backup.ts")) await main(() => backupCommand(process.argv.slice(2)));

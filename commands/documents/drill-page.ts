@@ -1,0 +1,139 @@
+/** What a drill found, for people: on a terminal, and as a page of one file. */
+import type { BootedSet, DrillReport } from "../../providers/backup-drill/report.ts";
+import { groupBy } from "../../providers/collections.ts";
+import { countedNoun, labelledItems, pageColumns, roundDuration, wrapText } from "../../providers/pages/layout.ts";
+import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
+import { backupsTable } from "./record-html.ts";
+
+type LabelledLines = readonly [label: string, lines: readonly string[]];
+
+const titleOf = ({ set, booted }: DrillReport): string =>
+  booted === undefined
+    ? `The backup ${set} does NOT boot`
+    : `The backup ${set} boots: ready after ${roundDuration(booted.seconds)}`;
+
+const minuteOf = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
+
+function ageInWords(from: string, to: string): string {
+  const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);
+  if (hours < 1) return "less than an hour ago";
+  return `${hours < 48 ? countedNoun(hours, "hour") : `${Math.floor(hours / 24)} days`} ago`;
+}
+
+function factsOf({ made, cause, passedOver, files, booted }: DrillReport): LabelledLines[] {
+  const newer: LabelledLines = ["passed over", passedOver.slice(0, 3)];
+  if (booted === undefined) return [["because", [cause ?? ""]], newer];
+  const { master, member, revision, takenAt, versions, programsFrom, memory, todayUnknown } = booted;
+  const who = master === member ? `API and etcd of ${master}` : `the API of ${master}, the etcd of ${member}`;
+  return [
+    ["revision", [`${revision}, of ${minuteOf(takenAt)}, ${ageInWords(takenAt, made)}`]],
+    [
+      "booted",
+      [
+        `${who}, closed off, in ${Math.round(memory / 2 ** 20)} MiB; all ${files.length} files of the set are as they were taken`,
+      ],
+    ],
+    ["programs", [`${versions.join(", ")}; from ${programsFrom}`]],
+    newer,
+    ["not compared", todayUnknown === undefined ? [] : [`the cluster does not answer: ${todayUnknown}`]],
+  ];
+}
+
+/** By the day on which they end. */
+const certificateLines = ({ certificates }: BootedSet, made: string): string[] =>
+  [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, some]) => {
+    const left = Math.floor((Date.parse(some[0].ends) - Date.parse(made)) / 86_400_000);
+    const names = some.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
+    const soon = left > 90 ? "" : ` (${countedNoun(left, "day")} left)`;
+    return `${left < 0 ? `ENDED ${day}` : `until ${day}${soon}`}: ${names.join(", ")}`;
+  });
+
+/** Packages of which a new machine needs the same release. */
+const decisivePackage = /^(?:origin|atomic-openshift|etcd|docker|cri-o|containerd|flannel)(?:-node)?[- ]\d/;
+
+/** @param most names that are shown of a list */
+function lackLines({ lacks: { packages, images, absent, leftOut, others } }: BootedSet, most: number): string[] {
+  const decisive = packages.filter((name) => decisivePackage.test(name));
+  const listed = (what: string, all: readonly string[]): string[] =>
+    all.length === 0 ? [] : [`${what}: ${firstOfList(all, most)}`];
+  return [
+    `${countedNoun(packages.length, "package")} (packages.txt in the archive)${decisive.length === 0 ? "" : `, among them ${firstOfList(decisive, most)}`}`,
+    ...listed("images", images),
+    ...listed("not on the master", absent),
+    ...listed("not saved", leftOut),
+    ...others,
+  ];
+}
+
+const todayCell = ({ backup, today }: BootedSet["objects"][number]): string =>
+  today === undefined
+    ? "?"
+    : today === backup
+      ? "the same"
+      : `${today} (${today > backup ? "+" : "−"}${Math.abs(today - backup)})`;
+
+function objectLines({ objects }: BootedSet): string[] {
+  const row = (kind: string, backup: string, today: string): string =>
+    `    ${kind.padEnd(20)}${backup.padStart(8)}   ${today}`;
+  const shown = objects.filter(({ backup, today = 0 }) => backup + today > 0);
+  return [
+    row("objects", "backup", "today"),
+    ...shown.map((object) => row(`  ${object.kind}`, String(object.backup), todayCell(object))),
+  ];
+}
+
+export function drillText(report: DrillReport): string {
+  const { booted, made } = report;
+  const details = booted && [
+    "",
+    ...objectLines(booted),
+    "",
+    ...labelledItems("certificates", certificateLines(booted, made)),
+    "",
+    "    a real restore needs besides:",
+    ...lackLines(booted, 3).flatMap((line) =>
+      wrapText(line, pageColumns - 8).map((part, at) => `${at === 0 ? "      - " : "        "}${part}`),
+    ),
+  ];
+  const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
+  return `${[titleOf(report), "", ...facts, ...(details ?? [])].map((line) => escapeControls(line)).join("\n")}\n`;
+}
+
+export function drillHtml(report: DrillReport): string {
+  const { booted, made, files } = report;
+  const facts = [["tried", [minuteOf(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
+    lines.map(
+      (line) =>
+        html`<tr>
+          <th scope="row">${label}</th>
+          <td>${escapeControls(line)}</td>
+        </tr>`,
+    ),
+  );
+  const objects = (booted?.objects ?? []).map(
+    (object) =>
+      html`<tr>
+        <th scope="row">${object.kind}</th>
+        <td>${object.backup}</td>
+        <td>${todayCell(object)}</td>
+      </tr>`,
+  );
+  const details =
+    booted === undefined
+      ? emptyMarkup
+      : html`<h2>Objects</h2>
+          ${htmlTable(["Kind", "In the backup", "Today"], objects)}
+          ${htmlList("Certificates", certificateLines(booted, made))}
+          ${htmlList("A real restore needs besides", lackLines(booted, 100))}`;
+  return htmlPage(
+    titleOf(report),
+    html`<h1>${titleOf(report)}</h1>
+      <table>
+        <tbody>
+          ${facts}
+        </tbody>
+      </table>
+      ${details} ${files.length === 0 ? emptyMarkup : backupsTable(files)}`,
+  );
+}

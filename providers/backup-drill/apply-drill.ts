@@ -1,0 +1,138 @@
+/** A drill: chooses a set of backups, proves it, boots it, and compares it with the cluster of today. */
+import type { DecryptionOptions } from "../archive/remote/open-archive.ts";
+import { storedBackups } from "../archive/remote/stored-sets.ts";
+import { type BackupSet, backupSetsOf, chooseBackupSet } from "../archive/sets.ts";
+import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { escapeControls } from "../text/quote.ts";
+import type { RefusalCode } from "../text/refusal-codes.ts";
+import { Refusal, messageOf } from "../text/refusal.ts";
+import { type BootOrder, bootBackups } from "./apply-boot.ts";
+import { type ProgramSources, programsInFolder, programsOfCluster } from "./apply-programs.ts";
+import { requireAuthorities } from "./authorities.ts";
+import { masterBootOf, memberBootOf, urlOfMember } from "./boot-settings.ts";
+import { keepDrill } from "./look-drills.ts";
+import { type ProvedBackup, openForBoot, proveBackup } from "./look-set.ts";
+import { type CountedObjects, countingSeconds, objectsProbe, parseObjects } from "./objects.ts";
+import { type BootedSet, type DrillReport, certificateEndsOf, drillSummaryOf, lacksOf } from "./report.ts";
+
+export interface DrillOrder extends ProgramSources {
+  /** By default the newest complete one. */
+  readonly set?: string | undefined;
+  /** Whose API is booted; by default that of the snapshot's host, or else the first. */
+  readonly master?: string | undefined;
+  /** A folder of programs, in place of the hosts' own. */
+  readonly programs?: string | undefined;
+  readonly opening: DecryptionOptions;
+}
+
+/** Refusals that say nothing about the backups: the drill could not be tried. */
+const notTried: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
+
+/**
+ * Only reads on the hosts. Its result is kept for the doctor.
+ * @returns a report that says "failed", with the cause, when the backups are at fault
+ * @throws Refusal when it cannot be tried
+ */
+export async function drillBackups(order: DrillOrder): Promise<DrillReport> {
+  const sets = backupSetsOf(await storedBackups(order.archive));
+  const { set, passedOver } = chooseBackupSet(sets, order.archive, order.set);
+  const proved: ProvedBackup[] = [];
+  let outcome: Pick<DrillReport, "result" | "cause" | "booted">;
+  try {
+    order.say(`proving the ${set.files.length} files of the set ${set.name}`);
+    for (const file of set.files) proved.push(await proveBackup(file));
+    outcome = { result: "passed", booted: await bootSet(order, set, proved) };
+  } catch (error) {
+    if (!(error instanceof Refusal) || notTried.includes(error.code)) throw error;
+    outcome = { result: "failed", cause: error.message };
+  }
+  const files = proved.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes }));
+  const report = { format: 1 as const, made: new Date().toISOString(), set: set.name, ...outcome, passedOver, files };
+  // backups on a medium that cannot be written are booted all the same
+  await keepDrill(order.archive, drillSummaryOf(report)).catch((error: unknown) =>
+    order.say(`the doctor will not know of this drill: ${messageOf(error)}`),
+  );
+  return report;
+}
+
+async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly ProvedBackup[]): Promise<BootedSet> {
+  const { opening, say } = order;
+  const chosen = await chooseHosts(order, set, proved);
+  const { master, member, snapshot } = chosen;
+  requireAuthorities(master, member, Date.now());
+  const programs = await (order.programs === undefined ? programsOfCluster(order) : programsInFolder(order.programs));
+  const asked = objectsOfToday(order.hosts.master);
+  say(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
+  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, say, today: asked.then(ifReachable) });
+  const today = await asked;
+  if (isReachable(today) && today.cluster !== objects.cluster)
+    throw new Refusal(
+      "backup-foreign",
+      `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${today.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
+    );
+  const serials = proved.flatMap((file) => Object.keys(file.serials));
+  const declared = order.hosts.master.map(({ name }) => name);
+  return {
+    master: master.backup.host,
+    member: member.backup.host,
+    takenAt: snapshot.takenAt,
+    ...boot,
+    versions: [...boot.versions],
+    programsFrom: programs.from,
+    objects: Object.entries(objects.counts).map(([kind, backup]) => ({
+      kind,
+      backup,
+      today: ifReachable(today)?.counts[kind],
+    })),
+    ...(isReachable(today) ? {} : { todayUnknown: today.unreachable }),
+    certificates: certificateEndsOf(master.files, member.files),
+    lacks: lacksOf({ master: master.files, listed: master.backup, set, serials, declared }),
+  };
+}
+
+/** The master to boot, and a member that it asks: its own, or else the snapshot's, or else any. */
+async function chooseHosts(
+  { master: named, opening }: DrillOrder,
+  set: BackupSet,
+  proved: readonly ProvedBackup[],
+): Promise<Pick<BootOrder, "master" | "member" | "memberUrl" | "snapshot">> {
+  const ofKind = (wanted: ProvedBackup["kind"], ...first: readonly (string | undefined)[]): ProvedBackup[] => {
+    const rank = ({ host }: ProvedBackup): number => [...first, host].indexOf(host);
+    return proved.filter(({ kind }) => kind === wanted).sort((a, b) => rank(a) - rank(b));
+  };
+  const [snapshot] = ofKind("etcd-snapshot");
+  const masters = ofKind("master", snapshot?.host);
+  const backup = masters.find(({ host }) => named === undefined || host === named);
+  if (snapshot === undefined || backup === undefined)
+    throw new Refusal(
+      "no-backup",
+      `the set ${set.name} has no archive of ${escapeControls(named ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
+    );
+  const opened = await openForBoot(backup, opening);
+  const master = { ...opened, ...masterBootOf(opened.files) };
+  const members = ofKind("etcd-config", backup.host, snapshot.host);
+  for (const candidate of members) {
+    const archive = await openForBoot(candidate, opening);
+    const reader = masters.some(({ host }) => host === candidate.host) ? "shell" : "systemd";
+    const member = { ...archive, ...memberBootOf(archive.files, reader) };
+    const memberUrl = urlOfMember(master, member);
+    if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
+  }
+  throw new Refusal(
+    "backup-foreign",
+    `${backup.host} and the members of this set are of different clusters: its etcdClientInfo.urls are ${master.etcd.urls.join(", ")}, and none is of ${members.map(({ host }) => host).join(", ")}; declare the hosts of its etcd, and take a fresh backup`,
+  );
+}
+
+/** From the first master that answers. Never throws. */
+async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedObjects | Unreachable> {
+  let first: Unreachable | undefined;
+  for (const host of masters) {
+    const options = { what: "counting the cluster's objects", deadline: countingSeconds };
+    const objects = await askHost(host, objectsProbe(), options, parseObjects);
+    if (isReachable(objects)) return objects;
+    first ??= objects;
+  }
+  return first ?? { unreachable: "no master is declared" };
+}

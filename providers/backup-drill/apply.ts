@@ -1,0 +1,33 @@
+/** The drill as a step of a run. */
+import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import type { Step } from "../change/step.ts";
+import { backUp } from "../master-backup/apply.ts";
+import { withRole } from "../openshift/host/roles.ts";
+import type { RemoteHost } from "../remote/host/host.ts";
+import { runConcurrently } from "../remote/machine/concurrently.ts";
+import { Refusal } from "../text/refusal.ts";
+import { drillBackups } from "./apply-drill.ts";
+import { type DrillSummary, drillSummaryOf } from "./report.ts";
+
+/** Boots the set of this run; encrypted copies open with the run's own key. @throws Refusal when it does not pass */
+export async function applyDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
+  const { session, change, say } = context;
+  await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
+  const hosts = (role: "master" | "etcd"): RemoteHost[] =>
+    Object.keys(withRole(change.stays, role)).map((name) => hostOfChange(context, name));
+  const drill = drillSummaryOf(
+    await drillBackups({
+      archive: session.archive,
+      set: `${session.date}-${session.run}`,
+      master: step.master,
+      programs: change.settings.backup.programs,
+      opening: { identity: (await session.encryption())?.ownIdentity },
+      hosts: { master: hosts("master"), etcd: hosts("etcd") },
+      say,
+    }),
+  );
+  if (drill.result === "failed") throw new Refusal("drill-failed", `the set ${drill.set} does not boot: ${drill.says}`);
+  session.record.booted(step.host, `the set ${drill.set}: ${drill.says}`);
+  say(drill.says);
+  return drill;
+}

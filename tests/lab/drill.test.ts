@@ -1,0 +1,331 @@
+/** Backups are taken every night and booted; broken ones are told by their cause, and stop a retirement. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, existsSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { workFolder } from "../../lab/cluster.ts";
+import { resetLab } from "../../lab/lab.ts";
+import { stackFiles } from "../../lab/stack.ts";
+import { storedBackups } from "../../providers/archive/remote/stored-sets.ts";
+import { type BackupSet, backupSetsOf } from "../../providers/archive/sets.ts";
+import { type DrillReport, drillSchema } from "../../providers/backup-drill/report.ts";
+import { sha256Hex } from "../../providers/text/sha256.ts";
+import { flipByteIn, newAuthority, repackBackup, resealBackup } from "../backup-drill/spoil.ts";
+import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
+import {
+  TestStack,
+  askEtcdctl,
+  assertSucceeded,
+  fingerprintOf,
+  memberIdsOn,
+  onlyWithAll,
+  runScriptOn,
+} from "./stack.ts";
+
+const { archive } = stackFiles;
+const scratch = (name: string): string => join(workFolder, name);
+const oneLine = (text: string): string => text.replaceAll(/\s+/g, " ");
+let stack: TestStack;
+
+const setBackupKey = (key: string, value: string): TestStack =>
+  stack.edit((text) =>
+    text.replace(new RegExp(`^ {4}${key}: .*\n`, "m"), "").replace(/^ {4}directory: .*\n/m, `$&    ${key}: ${value}\n`),
+  );
+
+const newestSet = async (): Promise<BackupSet> =>
+  backupSetsOf(await storedBackups(archive))[0] ?? assert.fail("no set");
+const fileOf = ({ files }: BackupSet, kind: string, host = ""): string =>
+  files.find((file) => file.kind === kind && file.host.startsWith(host))?.archive ?? assert.fail(`no ${kind}`);
+
+async function drilled(...words: readonly string[]): Promise<DrillReport> {
+  rmSync(scratch("drill.json"), { force: true });
+  const ran = await stack.own("drill", ...words, "--json", "--output", scratch("drill.json"));
+  assert.ok(existsSync(scratch("drill.json")), ran.output);
+  const text = readFileSync(scratch("drill.json"), "utf8");
+  assert.doesNotMatch(text + ran.output, /LABCANARY|PRIVATE KEY/);
+  const report = drillSchema.parse(JSON.parse(text));
+  assert.equal(ran.code, report.result === "passed" ? 0 : 1, ran.output);
+  return report;
+}
+
+async function bootedBy(...words: readonly string[]): Promise<NonNullable<DrillReport["booted"]>> {
+  const { booted, cause } = await drilled(...words);
+  assert.ok(booted !== undefined, cause);
+  assert.ok(booted.memory > 2 ** 27 && booted.memory < 2 ** 30, `${booted.memory} bytes of memory`);
+  return booted;
+}
+
+/** Why the newest set fails when it is spoilt like this; afterwards it is as before. */
+async function causeAfter(spoil: (set: BackupSet) => unknown, ...words: readonly string[]): Promise<string> {
+  const set = await newestSet();
+  const paths = set.files.flatMap((file) => [file.archive, `${file.archive}.json`]);
+  const before = paths.map((path) => [path, readFileSync(path)] as const);
+  try {
+    await spoil(set);
+    return (await drilled(...words)).cause ?? "it has passed";
+  } finally {
+    for (const [path, bytes] of before) writeFileSync(path, bytes);
+  }
+}
+
+/** Puts the snapshot of an etcd with these keys in the place of the set's own. */
+function replaceSnapshot(set: BackupSet, keys: Readonly<Record<string, string>>): void {
+  const script = `ip link set lo up; PATH=$0:$PATH; export ETCDCTL_API=3; rm -rf other.etcd; etcd --data-dir other.etcd 2>/dev/null &
+until etcdctl endpoint health; do kill -0 $!; sleep 0.2; done; out=$1; shift
+while [ $# != 0 ]; do etcdctl put -- "$1" "$2"; shift 2; done; etcdctl snapshot save "$out"`;
+  const snapshot = fileOf(set, "etcd-snapshot");
+  const words = [
+    "--net",
+    "--pid",
+    "--fork",
+    "sh",
+    "-ec",
+    script,
+    stackFiles.programs,
+    snapshot,
+    ...Object.entries(keys).flat(),
+  ];
+  execFileSync("unshare", words, { cwd: workFolder, stdio: "pipe" });
+  resealBackup(snapshot);
+}
+
+/** @param member whose archive has the etcd that is booted */
+async function assertBrokenOnesAreTold(member: string): Promise<void> {
+  const ofMaster = (set: BackupSet, script: string): void => repackBackup(fileOf(set, "master", "master-0"), script);
+  const first = ["--master", "master-0.example.com"];
+  assert.match(
+    await causeAfter((set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
+    /master-2\S+\.tar\.gz is damaged: its sha256 is /,
+  );
+  const pages = await causeAfter((set) => {
+    flipByteIn(fileOf(set, "etcd-snapshot"), 99_999);
+    resealBackup(fileOf(set, "etcd-snapshot"));
+  });
+  assert.match(pages, /^restoring \S+\.db failed: .*sha256/);
+
+  assert.match(
+    await causeAfter((set) => ofMaster(set, newAuthority("etc/origin/master/ca", "stranger")), ...first),
+    /^wrong certificate authority: \S+admin\.kubeconfig of master-0\S+ is signed by a "openshift-signer" that is not in \/etc\/origin\/master\/ca\.crt of master-0\S+, which holds "stranger"/,
+  );
+  const ofEtcd = await causeAfter(
+    ({ files }) => {
+      for (const file of files)
+        if (file.kind === "etcd-config") repackBackup(file.archive, newAuthority("etc/etcd/ca", "stranger"));
+    },
+    ...first,
+  );
+  assert.match(
+    ofEtcd,
+    new RegExp(
+      `^wrong certificate authority: \\S+master\\.etcd-client\\.crt .* not in /etc/etcd/ca\\.crt of ${member}`,
+    ),
+  );
+
+  execFileSync("sh", ["-c", newAuthority("other", "other-signer")], { cwd: workFolder, stdio: "pipe" });
+  const published = "/kubernetes.io/configmaps/kube-system/extension-apiserver-authentication";
+  assert.match(
+    await causeAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
+    /\.db is a snapshot of another cluster: its APIs trusted a "other-signer"/,
+  );
+  assert.match(
+    await causeAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
+    /another cluster, or of an empty etcd/,
+  );
+  assert.match(
+    await causeAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
+    /^the API of master-0\S+ does not start from its backup: .*serviceaccounts\.private\.key/,
+  );
+}
+
+test("the set of the first `up` boots, and is compared with the cluster of today", async () => {
+  await resetLab({ masters: 3 });
+  stack = await TestStack.create("drill", 3);
+  assertSucceeded(await stack.up());
+  assertSucceeded(await runScriptOn("master-0", "oc create namespace since"));
+  const { snapshot } = (await stack.outputs()) as { snapshot: { revision: string } };
+  const booted = await bootedBy("--master", "master-2.example.com");
+  assert.deepEqual(
+    [booted.master, booted.member, booted.revision],
+    ["master-2.example.com", "master-2.example.com", snapshot.revision],
+  );
+  const [nodes, projects] = booted.objects;
+  assert.deepEqual(
+    [nodes, projects],
+    [
+      { kind: "Nodes", backup: 3, today: 3 },
+      { kind: "projects", backup: 5, today: 6 },
+    ],
+  );
+  assert.equal(booted.certificates.length, 9);
+  assert.deepEqual(booted.lacks.images, ["localhost/lab/pod:v1"]);
+  assert.deepEqual(booted.lacks.others, ["the data of volumes and of the registry: no backup holds it"]);
+  // the booted API wrote its lease and endpoints, into its own etcd
+  assert.equal(
+    (await runScriptOn("master-0", "oc get endpoints kubernetes -o 'jsonpath={..ip}' | wc -w")).output,
+    "3\n",
+  );
+});
+
+test("a broken set is told by its cause, and the doctor knows of it", async () => {
+  await assertBrokenOnesAreTold("master-0");
+  const { output } = await stack.own("doctor");
+  assert.match(
+    oneLine(output),
+    /A backup was last booted: - FAILED .* does not start .* - 20\d\d.* the API of master-2\S+ was ready after/,
+  );
+});
+
+test("a set of another cluster with the same authorities is told by the cluster of today", async () => {
+  const other = await causeAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
+  assert.match(other, /boots, and is a snapshot of another cluster: its namespace kube-system has the uid /);
+});
+
+test("the programs are copied once, from the static pods and the host, and serve when nobody answers", async (context) => {
+  const config = readFileSync(stack.config, "utf8");
+  context.after(() => writeFileSync(stack.config, config));
+  stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
+  // the lab's `openshift` and `oc` are scripts that need more of their host: the drill ends where it tries them
+  const [first, second] = [await stack.own("drill"), await stack.own("drill")];
+  assert.match(first.output, /copying openshift from master-0[^]*copying oc [^]*copying etcd [^]*copying etcdctl /);
+  assert.match(second.output, /^(?![^]*copying)[^]*\noc does not run on this machine \(.*kubectl: No such file/);
+  const kept = (name: string): string =>
+    join(archive, "_programs", name, readdirSync(join(archive, "_programs", name)).sort()[0] ?? "");
+  const sources = {
+    openshift: join(workFolder, "../lab/files/openshift"),
+    oc: join(workFolder, "../lab/files/oc"),
+    etcd: join(stackFiles.programs, "etcd"),
+    etcdctl: join(stackFiles.programs, "etcdctl"),
+  };
+  for (const [name, source] of Object.entries(sources)) {
+    assert.equal(kept(name), join(archive, "_programs", name, sha256Hex(readFileSync(source))));
+    assert.equal(statSync(kept(name)).mode & 0o777, 0o700);
+  }
+  stack.edit((text) => text.replace(/^ {4}user: root\n/m, "$&    port: 9\n"));
+  assert.equal(
+    oneLine((await stack.own("drill")).output).replace(/\[ *\d+ s\]/g, ""),
+    oneLine(second.output).replace(/\[ *\d+ s\]/g, ""),
+  );
+
+  cpSync(stackFiles.programs, scratch("mixed"), {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => !/etcd(ctl)?$/.test(path),
+  });
+  for (const name of ["etcd", "etcdctl"]) symlinkSync(kept(name), join(scratch("mixed"), name));
+  const booted = await bootedBy("--programs", scratch("mixed"));
+  assert.match(booted.todayUnknown ?? "", /on master-0\.example\.com failed: no SSH connection/);
+  assert.deepEqual(booted.objects[0], { kind: "Nodes", backup: 3 });
+});
+
+test("`backup` changes nothing else, with a line deleted and drift pending; its set counts for the state", async () => {
+  const config = readFileSync(setBackupKey("keep", "1").config, "utf8");
+  const old = await newestSet();
+  assertSucceeded(
+    await runScriptOn(
+      "lb-0",
+      "cp -a /etc/haproxy/haproxy.cfg /root/whole && sed -i /master1/d /etc/haproxy/haproxy.cfg",
+    ),
+  );
+  const hosts = ["master-0", "master-2", "lb-0"];
+  const prints = async (): Promise<string[][]> =>
+    (await Promise.all(hosts.map(fingerprintOf))).map((lines) => lines.filter((line) => !line.startsWith("/backup")));
+  const before = [await prints(), await memberIdsOn("master-0")];
+  const ran = await stack.drop("master-2").own("backup");
+  assertSucceeded(ran);
+  assert.match(ran.output, /is verified, on the hosts and in \S+: 2 masters, 2 members, a snapshot\n/);
+  assert.deepEqual([await prints(), await memberIdsOn("master-0")], before);
+  assertSucceeded(await runScriptOn("lb-0", "mv /root/whole /etc/haproxy/haproxy.cfg"));
+
+  writeFileSync(stack.config, config);
+  assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
+  // a snapshot is rotated by the next one of the same member
+  rmSync(fileOf(old, "etcd-snapshot"), { force: true });
+  assert.ok(!existsSync(fileOf(old, "master", "master-2")));
+  await assertNothingToDo(stack);
+  assertSucceeded(await stack.refresh());
+  assertSucceeded(await stack.up());
+  const now = await newestSet();
+  const { backups, snapshot } = (await stack.outputs()) as {
+    backups: Record<string, { archive: string }>;
+    snapshot: { archive: string };
+  };
+  assert.deepEqual(
+    [backups["master-2.example.com"]?.archive, snapshot.archive],
+    [fileOf(now, "master", "master-2"), fileOf(now, "etcd-snapshot")],
+  );
+  assert.equal((await stack.own("record")).output.match(/– \(backup\) .* done$/gm)?.length, 2);
+});
+
+test("`backup` takes the others where a master is out of service, and keeps that one's archive", async () => {
+  const kept = fileOf(await newestSet(), "master", "master-1");
+  const config = "/etc/origin/master/master-config.yaml";
+  assertSucceeded(await runScriptOn("master-1", `mv ${config} /root/`));
+  const ran = await stack.own("backup", "--quiet");
+  assertSucceeded(await runScriptOn("master-1", `mv /root/master-config.yaml ${config}`));
+  assert.equal(ran.code, 1);
+  assert.match(
+    ran.output,
+    /^master-1\S+ is not backed up: it has no master-config\.yaml.*\nthe set \S+ in \S+ has 2 masters, 3 members, a snapshot\n$/,
+  );
+  assert.ok(existsSync(kept));
+});
+
+test("with `backup.drill` no member leaves before its encrypted set has booted", async () => {
+  const identity = await generateX25519Identity();
+  writeFileSync(scratch("backup.key"), `${identity}\n`);
+  writeFileSync(scratch("backup.pub"), await identityToRecipient(identity));
+  setBackupKey("encrypt", scratch("backup.pub"));
+  setBackupKey("drill", "true").drop("master-2").acknowledge("below-three-masters", "even-members");
+  assert.match(
+    await refusedPreview(setBackupKey("programs", scratch("state"))),
+    /backup\.drill: \S+\/openshift is missing/,
+  );
+  const preview = await setBackupKey("programs", stackFiles.programs).previewInBrief();
+  assert.match(oneLine(preview.output), /snapshot etcd, from .* then booted here, as master-0/);
+
+  const key = "/etc/origin/master/serviceaccounts.private.key";
+  assertSucceeded(await runScriptOn("master-0", `mv ${key} /root/`));
+  const failed = await stack.up();
+  assertSucceeded(await runScriptOn("master-0", `mv /root/serviceaccounts.private.key ${key}`));
+  assert.notEqual(failed.code, 0);
+  assert.match(failed.output, /does not boot: the API of master-0\S+ does not start from its backup/);
+  assert.equal((await askEtcdctl("master-0", "member list")).output.trim().split("\n").length, 3);
+  assert.equal(
+    (await runScriptOn("master-2", "ls /etc/origin/node/pods")).output,
+    "apiserver.yaml\ncontroller.yaml\netcd.yaml\n",
+  );
+
+  // MasterBackup is done, with the broken archive: the drill takes its own
+  await stack.killedBy("Controllers:1:before:kill-engine");
+  const { name } = await newestSet();
+  const booted = new RegExp(`the set ${name}: the API of master-0\\S+ was ready after`);
+  assert.match((await stack.own("record", name.slice(9))).output, booted);
+  assert.match((await stack.own("record", "--html")).output, booted);
+
+  assert.match((await stack.own("drill")).output, /is encrypted: name the identity file/);
+  await bootedBy(name, "--identity", scratch("backup.key"));
+});
+
+test("that retirement ends, and the state knows of its drill", onlyWithAll, async () => {
+  assertSucceeded(await stack.up());
+  await assertMembers(["master-0", "master-1"], ["master-0", "master-1"]);
+  const { snapshot } = (await stack.outputs()) as { snapshot: { drill: { result: string } } };
+  assert.equal(snapshot.drill.result, "passed");
+  await assertNothingToDo(stack);
+});
+
+test("with etcd apart and the API on port 443 a set boots too, and a broken one is told", onlyWithAll, async () => {
+  await resetLab({ masters: 3, shape: ["etcd-apart", "port-443"] });
+  stack = await TestStack.create("drill-apart", 3);
+  const ran = await stack.own("backup");
+  assert.match(ran.output, /: 3 masters, 4 members, a snapshot\n/);
+  assertSucceeded(ran);
+  const { master, member, objects, lacks } = await bootedBy();
+  assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
+  assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 3, today: 3 }, 1]);
+  await assertBrokenOnesAreTold("etcd-");
+  stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
+  assert.match((await stack.own("drill")).output, /copying etcd from etcd-0/);
+});

@@ -44,6 +44,7 @@ config:
     keep: 7 # complete verified sets kept per host, there and here
     stamp: "2026-11-23" # change it and the next `up` takes a fresh set
     # encrypt: ./backup.pub # an age public key: the copies here are encrypted to it
+    # drill: true # every set is booted on this machine before anything is changed (docs/drill.md)
     # rehearsal: { host: etcd.example.com, address: 192.168.55.40 } # where a snapshot is restored on trial, if not here
 
   # Seconds a drain may take, and what becomes of the load balancers when it is blocked, leave or put-back (docs/drain.md):

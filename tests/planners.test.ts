@@ -90,7 +90,7 @@ describe("4→3: each planner's steps", () => {
       briefSteps(steps),
       [3, 0, 1, 2].map((n) => `backup ${master(n)}`),
     );
-    assert.ok(steps.every((step) => step.do === "backup" && step.what === "master"));
+    assert.ok(steps.every((step) => step.what === "master"));
   });
 
   it("a snapshot of the survivor that is furthest, with the v2 store", () => {

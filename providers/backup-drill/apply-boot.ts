@@ -73,7 +73,7 @@ export function bootBackups(order: BootOrder): Promise<BootResult> {
     order.say(`the API is ready after ${seconds} s; reading its objects`);
     const objects = await readObjects(sandbox, order);
     const used = await requireDone(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
-    const memory = 1024 * sumOf(used.match(/\d{1,12}/g) ?? [], Number);
+    const memory = 1024 * sumOf(used.match(/-?\d{1,12}/g) ?? [], Number);
     return { seconds, revision, objects, memory, versions };
   });
 }

@@ -3,6 +3,7 @@ import type { DecryptionOptions } from "../archive/remote/open-archive.ts";
 import { storedBackups } from "../archive/remote/stored-sets.ts";
 import { type BackupSet, backupSetsOf, chooseBackupSet } from "../archive/sets.ts";
 import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
@@ -114,8 +115,11 @@ async function chooseHosts(
   const members = ofKind("etcd-config", backup.host, snapshot.host);
   for (const candidate of members) {
     const archive = await openForBoot(candidate, opening);
-    const reader = masters.some(({ host }) => host === candidate.host) ? "shell" : "systemd";
-    const member = { ...archive, ...memberBootOf(archive.files, reader) };
+    const isInPod =
+      candidate.host === backup.host
+        ? opened.files.read(`${masterPaths.pods}/etcd.yaml`) !== undefined
+        : masters.some(({ host }) => host === candidate.host);
+    const member = { ...archive, ...memberBootOf(archive.files, isInPod ? "shell" : "systemd") };
     const memberUrl = urlOfMember(master, member);
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }

@@ -111,8 +111,8 @@ async function keptProgramsIn(folder: string): Promise<KeptProgram[]> {
     const path = join(folder, name);
     const { data } = keptSchema.safeParse(await readManifest(path));
     if (data?.sha256 !== name || (await hashFile(path)) !== name) continue;
-    // a run may have been killed before it came to that
-    await chmod(path, 0o700);
+    // a run may have been killed before it came to that; a medium that cannot be written has the mode already
+    await chmod(path, 0o700).catch(() => undefined);
     kept.push({ ...data, path });
   }
   return kept;

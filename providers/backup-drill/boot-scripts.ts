@@ -108,5 +108,5 @@ exec /programs/openshift start master api --config=${masterPaths.masterConfig} -
   return startedUntil("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
 }
 
-/** Prints KiB: the greatest size of each process so far, and what the room's files take. */
-export const memoryUsedScript = String.raw`cat /proc/[0-9]*/status 2>/dev/null | sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/\1/p'; df -k --output=used / | tail -n 1`;
+/** Prints KiB to be added up: each process at its greatest, less the room's files that it maps; and those files. */
+export const memoryUsedScript = String.raw`cat /proc/[0-9]*/status 2>/dev/null | sed -n 's/^VmHWM://p; s/^RssShmem:[^0-9]*/-/p'; df -k --output=used / | tail -n 1`;

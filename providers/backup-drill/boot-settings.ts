@@ -65,7 +65,9 @@ const pem = z
   .transform((data) => Buffer.from(data, "base64").toString("latin1"));
 const kubeconfigSchema = z.object({
   "current-context": z.string(),
-  contexts: z.array(z.object({ name: z.string(), context: z.object({ cluster: z.string(), user: z.string() }) })),
+  contexts: z.array(
+    z.object({ name: z.string(), context: z.object({ cluster: z.string(), user: z.string() }).partial() }),
+  ),
   clusters: z.array(
     z.object({ name: z.string(), cluster: z.object({ server: z.string(), "certificate-authority-data": pem }) }),
   ),

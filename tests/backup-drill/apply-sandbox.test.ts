@@ -26,7 +26,7 @@ const printed = async (sandbox: Sandbox, script: string): Promise<string> => (aw
 function otherProcess(code: string, before: readonly string[] = []): ChildProcessWithoutNullStreams {
   const module = join(import.meta.dirname, "../../providers/backup-drill/apply-sandbox.ts");
   const script = `const { inSandbox } = await import(${JSON.stringify(module)}); const layout = ${JSON.stringify(layout)};\n${code}`;
-  const [program = "", ...words] = [...before, process.execPath, "--no-warnings", "--input-type=module"];
+  const [program, ...words] = [...before, process.execPath, "--no-warnings", "--input-type=module"];
   const child = spawn(program, words);
   child.stdin.end(script);
   return child;
@@ -105,7 +105,7 @@ test("a command that hangs, endless output and data that breaks off end in a sen
     /^Refusal: waiting failed: it took more than 0\.2 s$/,
   );
   assert.ok((await inSandbox(layout, (sandbox) => printed(sandbox, "yes"))).length <= 65_536);
-  const data = new Readable({ read: () => data.destroy(new Error("invalid tag")) }) as Readable;
+  const data: Readable = new Readable({ read: () => data.destroy(new Error("invalid tag")) });
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("head -c 9 <&4", { ...quickly, data })),
     /trying failed: invalid tag$/,

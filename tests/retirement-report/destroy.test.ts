@@ -301,7 +301,7 @@ describe("the plan", () => {
       );
   });
   it("the backup of the host that leaves holds what lies elsewhere, and only that one's", () => {
-    const mounted = planBackups(before.world, change).map((step) => (step.do === "backup" ? step.mounted : undefined));
+    const mounted = planBackups(before.world, change).map((step) => step.mounted);
     assert.deepEqual(mounted[0]?.slice(-3), [
       "/root/.kube/config",
       "/var/lib/origin/.docker/config.json",
@@ -309,7 +309,7 @@ describe("the plan", () => {
     ]);
     assert.deepEqual([...mounted.slice(1)], [[], [], []]);
     assert.deepEqual(
-      planBackups(before.world, keeps).map((step) => (step.do === "backup" ? step.mounted : undefined)),
+      planBackups(before.world, keeps).map((step) => step.mounted),
       [[], [], [], []],
     );
   });

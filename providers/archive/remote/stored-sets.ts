@@ -13,7 +13,7 @@ const namesIn = (folder: string): Promise<string[]> =>
   readdir(folder).then(
     (names) => names.sort(),
     (error: unknown) => {
-      if (["ENOENT", "ENOTDIR"].includes(errorCode(error) ?? "")) return [];
+      if (["ENOENT", "ENOTDIR"].includes(errorCode(error))) return [];
       throw new Refusal("no-backup", `${folder} cannot be read (${messageOf(error)}): do it as the user who owns it`);
     },
   );

@@ -44,8 +44,13 @@ test("from the tarball: installed, written by init, previewed; a master is retir
   assert.doesNotMatch(readFileSync(join(where, "hosts"), "utf8"), /master-3/);
   assert.match(await runInFolder(where, "npx", "openshift-masters", "record"), /master-3\.example\.com .* done/);
 
-  // the masters as the manual's program sets them, instead of the configuration
+  // the manual's two lines for cron
   const manual = readFileSync(join(checkoutRoot, "docs/install.md"), "utf8");
+  const [backup = "", drill = ""] = [...manual.matchAll(/^\d+ 2 .* && (.*)$/gm)].map(([, command]) => command);
+  await runInFolder(where, "sh", "-c", `${backup} && ${drill} --programs ${stackFiles.programs}`);
+  assert.match(readFileSync(join(where, "drill.html"), "utf8"), /boots: ready after/);
+
+  // the masters as the manual's program sets them, instead of the configuration
   writeFileSync(join(where, "index.js"), /```js\n(.*?)```/s.exec(manual)?.[1] ?? assert.fail("no program there"));
   const { config: keys } = parse(readFileSync(config, "utf8")) as { config: Record<string, unknown> };
   delete keys["openshift-masters:masters"];

@@ -342,8 +342,7 @@ export class Lifecycle {
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
-      const superseded = await kind.superseded?.(props);
-      const lost = (await kind.lost?.({ ...props, ...superseded })) ?? [];
+      const { superseded, lost } = await keptFilesOf(kind, props);
       const undone = [...lost, ...steps.map(stepLabel)];
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
@@ -371,6 +370,14 @@ export class Lifecycle {
       return { ...props, unreachable: [messageOf(error)] };
     }
   }
+}
+
+/** Later files are looked for only when one is lost: each look hashes them all. */
+async function keptFilesOf(kind: ResourceKind, outputs: Outputs): Promise<{ superseded: Outputs; lost: string[] }> {
+  const lost = (await kind.lost?.(outputs)) ?? [];
+  if (lost.length === 0 || kind.superseded === undefined) return { superseded: {}, lost };
+  const superseded = await kind.superseded(outputs);
+  return { superseded, lost: (await kind.lost?.({ ...outputs, ...superseded })) ?? [] };
 }
 
 const refusedCheck = (

@@ -1,6 +1,7 @@
 /** `drill`: boots a set of backups on this machine, closed off, and tells on one page what came up. */
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { openingBy } from "../providers/archive/remote/open-archive.ts";
 import { drillBackups } from "../providers/backup-drill/apply-drill.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { withRole } from "../providers/openshift/host/roles.ts";
@@ -76,14 +77,13 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
   const session = new Session(settings);
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.entries(withRole(declaredHosts(settings), role)).map(([name, address]) => session.host(name, address));
-  const identity = options.identity ?? settings.backup.identity;
   try {
     const report = await drillBackups({
       archive: session.archive,
       set: options.set,
       master: options.master,
       programs: options.programs ?? settings.backup.programs,
-      opening: { identityFile: identity && expandHome(identity) },
+      opening: openingBy(options.identity ?? settings.backup.identity),
       hosts: { master: hosts("master"), etcd: hosts("etcd") },
       say: options.quiet ? () => undefined : showProgress,
     });

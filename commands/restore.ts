@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { backupPlace } from "../providers/archive/names.ts";
+import { openingBy } from "../providers/archive/remote/open-archive.ts";
 import { ownLogInOf } from "../providers/change/log-ins.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { lockAll } from "../providers/remote/lock/take-lock.ts";
@@ -86,7 +87,7 @@ async function restoreOnHost(
   options: RestoreOptions,
 ): Promise<number> {
   const { identity, directory } = settings.backup;
-  const opening = identity === undefined ? {} : { identityFile: expandHome(identity) };
+  const opening = openingBy(identity);
   const backup = await withProgress(`reading ${options.from}`, () =>
     readBackup(options.from, { ...opening, sha256: options.sha256 }),
   );

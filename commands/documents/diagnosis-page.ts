@@ -1,6 +1,15 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
 import type { DrillSummary } from "../../providers/backup-drill/report.ts";
-import { countedNoun, pageColumns, roundDuration, shortNames, wrapText } from "../../providers/pages/layout.ts";
+import {
+  countedNoun,
+  dashedItems,
+  daysBetween,
+  minuteInUtc,
+  pageColumns,
+  roundDuration,
+  shortNames,
+  wrapText,
+} from "../../providers/pages/layout.ts";
 import { ownCommand } from "../../providers/text/own-command.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
@@ -33,22 +42,21 @@ function poolsOf({ pools }: HostState): string {
   return states.length === 0 ? "–" : up === states.length ? "up" : `${up} of ${states.length} up`;
 }
 
-const days = (from: string, to: string): number => Math.floor((Date.parse(to) - Date.parse(from)) / 86_400_000);
 function daysUntil(made: string, end: string | undefined): string {
   if (end === undefined) return "unknown";
-  const left = days(made, end);
+  const left = daysBetween(made, end);
   return left < 0 ? "ended" : left > 90 ? end.slice(0, 10) : `${left} days left`;
 }
 const ageOf = (made: string, at: string | undefined): string =>
-  at === undefined ? "none here" : days(at, made) === 0 ? "today" : `${days(at, made)} days old`;
+  at === undefined ? "none here" : daysBetween(at, made) === 0 ? "today" : `${daysBetween(at, made)} days old`;
 
 /** When a backup was last booted, and a failure since. */
 function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed } = drills;
   const told = ({ at, set, says }: DrillSummary): string => {
-    const ago = days(at, made) === 0 ? "" : `, ${countedNoun(days(at, made), "day")} ago`;
-    return `${at.slice(0, 16).replace("T", " ")} UTC${ago}, the set ${set}: ${says}`;
+    const ago = daysBetween(at, made) === 0 ? "" : `, ${countedNoun(daysBetween(at, made), "day")} ago`;
+    return `${minuteInUtc(at)}${ago}, the set ${set}: ${says}`;
   };
   return [
     ...(failed === undefined ? [] : [`FAILED ${told(failed)}`]),
@@ -106,11 +114,7 @@ export function diagnosisText(diagnosis: Diagnosis): string {
   const sections = sectionsOf(diagnosis).flatMap(({ title, lines, verbatim }) => [
     "",
     ...wrapText(`${title}:`, pageColumns),
-    ...(verbatim
-      ? lines
-      : lines.flatMap((line) =>
-          wrapText(line, pageColumns - 4).map((part, at) => `${at === 0 ? "  - " : "    "}${part}`),
-        )),
+    ...(verbatim ? lines : dashedItems(lines, 2)),
   ]);
   return `${[diagnosis.standing, "", ...table, ...sections].map((line) => escapeControls(line)).join("\n")}\n`;
 }
@@ -139,7 +143,7 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
     html`<h1>${title}</h1>
       <p>
         ${diagnosis.standing}<br />Looked at
-        <time datetime="${diagnosis.made}">${diagnosis.made.slice(0, 16).replace("T", " ")} UTC</time>
+        <time datetime="${diagnosis.made}">${minuteInUtc(diagnosis.made)}</time>
       </p>
       ${htmlTable(["Master", ...head.slice(1)], cells)} ${sections}${htmlList("Other names", names)}`,
   );

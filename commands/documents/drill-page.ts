@@ -1,7 +1,14 @@
 /** What a drill found, for people: on a terminal, and as a page of one file. */
 import type { BootedSet, DrillReport } from "../../providers/backup-drill/report.ts";
 import { groupBy } from "../../providers/collections.ts";
-import { countedNoun, labelledItems, pageColumns, roundDuration, wrapText } from "../../providers/pages/layout.ts";
+import {
+  countedNoun,
+  dashedItems,
+  daysBetween,
+  labelledItems,
+  minuteInUtc,
+  roundDuration,
+} from "../../providers/pages/layout.ts";
 import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
@@ -12,8 +19,6 @@ const titleOf = ({ set, booted }: DrillReport): string =>
   booted === undefined
     ? `The backup ${set} does NOT boot`
     : `The backup ${set} boots: ready after ${roundDuration(booted.seconds)}`;
-
-const minuteOf = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
 
 function ageInWords(from: string, to: string): string {
   const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);
@@ -27,7 +32,7 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
   const { master, member, revision, takenAt, versions, programsFrom, memory, todayUnknown } = booted;
   const who = master === member ? `API and etcd of ${master}` : `the API of ${master}, the etcd of ${member}`;
   return [
-    ["revision", [`${revision}, of ${minuteOf(takenAt)}, ${ageInWords(takenAt, made)}`]],
+    ["revision", [`${revision}, of ${minuteInUtc(takenAt)}, ${ageInWords(takenAt, made)}`]],
     [
       "booted",
       [
@@ -43,7 +48,7 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
 /** By the day on which they end. */
 const certificateLines = ({ certificates }: BootedSet, made: string): string[] =>
   [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, some]) => {
-    const left = Math.floor((Date.parse(some[0].ends) - Date.parse(made)) / 86_400_000);
+    const left = daysBetween(made, some[0].ends);
     const names = some.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
     const soon = left > 90 ? "" : ` (${countedNoun(left, "day")} left)`;
     return `${left < 0 ? `ENDED ${day}` : `until ${day}${soon}`}: ${names.join(", ")}`;
@@ -92,9 +97,7 @@ export function drillText(report: DrillReport): string {
     ...labelledItems("certificates", certificateLines(booted, made)),
     "",
     "    a real restore needs besides:",
-    ...lackLines(booted, 3).flatMap((line) =>
-      wrapText(line, pageColumns - 8).map((part, at) => `${at === 0 ? "      - " : "        "}${part}`),
-    ),
+    ...dashedItems(lackLines(booted, 3), 6),
   ];
   const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
   return `${[titleOf(report), "", ...facts, ...(details ?? [])].map((line) => escapeControls(line)).join("\n")}\n`;
@@ -102,7 +105,7 @@ export function drillText(report: DrillReport): string {
 
 export function drillHtml(report: DrillReport): string {
   const { booted, made, files } = report;
-  const facts = [["tried", [minuteOf(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
+  const facts = [["tried", [minuteInUtc(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
     lines.map(
       (line) =>
         html`<tr>

@@ -1,6 +1,6 @@
 /** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
 import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
-import { roundDuration, shortNames } from "../../providers/pages/layout.ts";
+import { minuteInUtc, roundDuration, shortNames } from "../../providers/pages/layout.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 /** @param command does exactly this plan */
@@ -9,9 +9,7 @@ export function planHtml(plan: PlanDocument, command: string): string {
   const about = parts.length === 0 ? emptyMarkup : html`<br />About ${roundDuration(seconds)}${wayBackIn(plan)}.`;
   const body = html`<h1>${title}</h1>
     <p>${standing}${about}</p>
-    <p>
-      Plan <code>${plan.plan}</code>, made <time datetime="${made}">${made.slice(0, 16).replace("T", " ")} UTC</time>
-    </p>
+    <p>Plan <code>${plan.plan}</code>, made <time datetime="${made}">${minuteInUtc(made)}</time></p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}
     ${htmlList("Left to you", plan.leftToYou)}${htmlList("To know", plan.toKnow)}
     ${htmlList("Risks that are accepted", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepsInFull(plan)}

@@ -1,6 +1,6 @@
 /** Boots a member of etcd and a master's API from their backups, in the closed room, and counts what the API serves. */
 import { freemem } from "node:os";
-import { type DecryptionOptions, openArchive } from "../archive/remote/open-archive.ts";
+import { type DecryptionOptions, isGzipped, openArchive } from "../archive/remote/open-archive.ts";
 import { sumOf } from "../collections.ts";
 import { lastWordsIn } from "../master-config/last-words.ts";
 import { parseCount } from "../openshift/etcd/answers.ts";
@@ -48,7 +48,7 @@ export interface BootResult {
   /** Bytes of the room's processes at their greatest, and of its files. */
   readonly memory: number;
   /** What `openshift` and `etcd` call themselves. */
-  readonly versions: readonly string[];
+  readonly versions: string[];
 }
 
 const mebibyte = 2 ** 20;
@@ -114,7 +114,7 @@ async function tryPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise<s
 
 async function unpackArchives(sandbox: Sandbox, { master, member, opening }: BootOrder, hosts: string): Promise<void> {
   const unpack = async (backup: ProvedBackup, replaces?: readonly string[]): Promise<string> =>
-    requireDone(sandbox, unpackScript(backup.bytes, /\.gz(\.age)?$/.test(backup.archive), replaces), {
+    requireDone(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
       what: `unpacking ${backup.archive}`,
       deadline: secondsFor(120, backup),
       data: await openArchive(backup.archive, opening),

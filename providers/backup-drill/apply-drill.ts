@@ -79,7 +79,6 @@ async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly Prove
     member: member.backup.host,
     takenAt: snapshot.takenAt,
     ...boot,
-    versions: [...boot.versions],
     programsFrom: programs.from,
     objects: Object.entries(objects.counts).map(([kind, backup]) => ({
       kind,

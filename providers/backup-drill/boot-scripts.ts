@@ -67,7 +67,7 @@ rm /drill/snapshot.db`);
 export const startExitCodes = { ended: 3, late: 4 } as const;
 
 /**
- * Prints the answer to `question`; or else the end of the program's log, and before it what the question got last.
+ * Prints the answer to `question`; or else the end of the program's log, and after a time-out what the question got last.
  * @param pause seconds between two questions
  */
 const startedUntil = (name: string, start: string, question: string, seconds: number, pause: number): string =>

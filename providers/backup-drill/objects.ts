@@ -1,6 +1,6 @@
 /** How many objects of each kind an API serves. The booted copy and the living cluster are asked the same way. */
 import { clusterShell } from "../openshift/cluster/oc-environment.ts";
-import { partLines, partWord } from "../openshift/host/facts.ts";
+import { partLines, partWord, type Unreachable } from "../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { lastWordsIn } from "../master-config/last-words.ts";
 import { sh } from "../text/quote.ts";
@@ -51,7 +51,7 @@ export interface CountedObjects {
   readonly unread: Readonly<Record<string, string>>;
 }
 
-export function parseObjects(stdout: string): CountedObjects | { readonly unreachable: string } {
+export function parseObjects(stdout: string): CountedObjects | Unreachable {
   const parts = answerParts(stdout);
   const cluster = partWord(parts.get("cluster"));
   if (!/^[0-9a-f-]{36}$/.test(cluster))

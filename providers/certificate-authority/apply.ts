@@ -5,12 +5,11 @@ import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import { isUnaltered } from "../archive/remote/archived-authority.ts";
-import { openArchive } from "../archive/remote/open-archive.ts";
+import { isGzipped, openArchive, openingBy } from "../archive/remote/open-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { largestTree } from "../openshift/master/authority-shell.ts";
 import { RemoteError } from "../remote/host/errors.ts";
-import { expandHome } from "../remote/machine/home.ts";
 import { authorityDetails } from "./keeper.ts";
 import { type DeliveredArchive, packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "./script.ts";
 
@@ -125,8 +124,8 @@ async function streamFromArchive(
     throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
   context.say(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
-  const plain = await openArchive(archive, identity === undefined ? {} : { identityFile: expandHome(identity) });
+  const plain = await openArchive(archive, openingBy(identity));
   // its reader gets the error; until there is a reader, an error must not end the process
   plain.on("error", () => undefined);
-  return { stdin: () => plain, bytes, members, root, gzip: /\.gz(\.age)?$/.test(archive) };
+  return { stdin: () => plain, bytes, members, root, gzip: isGzipped(archive) };
 }

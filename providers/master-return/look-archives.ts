@@ -4,11 +4,10 @@ import tar from "tar-stream";
 import { z } from "zod";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
 import { readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
-import { type DecryptionOptions, plainTar } from "../archive/remote/open-archive.ts";
+import { openingBy, plainTar } from "../archive/remote/open-archive.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { expandHome } from "../remote/machine/home.ts";
 import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
 import type { Settings } from "../settings.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -45,10 +44,6 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
     .toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
 }
 
-export const openingBy = ({ backup: { identity } }: Settings): DecryptionOptions => ({
-  identityFile: identity === undefined ? undefined : expandHome(identity),
-});
-
 export interface ArchivedFile {
   readonly entry: ArchiveEntry;
   readonly bytes: Buffer;
@@ -63,7 +58,7 @@ export async function readArchivedFiles(
   paths: readonly string[],
   settings: Settings,
 ): Promise<{ backup: VerifiedBackup; files: ArchivedFile[] }> {
-  const opening = openingBy(settings);
+  const opening = openingBy(settings.backup.identity);
   const backup = await readBackup(archive, opening);
   const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
   const links = new Map(backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]));

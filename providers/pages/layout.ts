@@ -61,3 +61,16 @@ export function shortNames(names: readonly string[], among: readonly string[] = 
 
 export const countedNoun = (n: number, singular: string, plural = `${singular}s`): string =>
   `${n} ${n === 1 ? singular : plural}`;
+
+/** `2026-11-24 02:00 UTC`, of a time in ISO 8601. */
+export const minuteInUtc = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
+
+/** Whole days between two times in ISO 8601. */
+export const daysBetween = (from: string, to: string): number =>
+  Math.floor((Date.parse(to) - Date.parse(from)) / 86_400_000);
+
+/** Each item wrapped behind a dash. @param indent columns before the dash */
+export const dashedItems = (items: readonly string[], indent: number): string[] =>
+  items.flatMap((item) =>
+    wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
+  );

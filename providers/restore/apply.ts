@@ -8,7 +8,7 @@ import { z } from "zod";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
 import { masterContent } from "../archive/archive-script.ts";
 import { manifestPath, readManifest } from "../archive/remote/local-archive.ts";
-import { type DecryptionOptions, openArchive, plainTar } from "../archive/remote/open-archive.ts";
+import { type DecryptionOptions, isGzipped, openArchive, plainTar } from "../archive/remote/open-archive.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import { parseAnswer } from "../archive/remote/verify-copy.ts";
 import { sumOf } from "../collections.ts";
@@ -84,7 +84,7 @@ export async function readBackup(
       `refusing the whole archive ${archive}, nothing was touched:\n${bulletList(wrong)}`,
     );
   const about = known === undefined ? {} : { host: known.host, machineId: known.machineId, takenAt: known.takenAt };
-  return { archive, entries, bytes, compressed: /\.gz(\.age)?$/.test(archive), ...about };
+  return { archive, entries, bytes, compressed: isGzipped(archive), ...about };
 }
 
 async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: number }> {

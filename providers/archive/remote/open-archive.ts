@@ -5,6 +5,7 @@ import { Readable, pipeline } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { createGunzip } from "node:zlib";
 import { Decrypter } from "age-encryption";
+import { expandHome } from "../../remote/machine/home.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
 
 export interface DecryptionOptions {
@@ -15,6 +16,12 @@ export interface DecryptionOptions {
   /** Whether it is an age file; by default, when its name ends in `.age`. */
   readonly encrypted?: boolean;
 }
+
+/** @param identity a file as the configuration or an option names it */
+export const openingBy = (identity: string | undefined): DecryptionOptions =>
+  identity === undefined ? {} : { identityFile: expandHome(identity) };
+
+export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
 
 const isEncrypted = (path: string): boolean => path.endsWith(".age");
 
@@ -57,7 +64,7 @@ function decrypterOf(path: string, identity: string, stored: Readable): Decrypte
 /** The same as a plain tar stream. */
 export async function plainTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const bytes = await openArchive(path, options);
-  return /\.gz(\.age)?$/.test(path) ? gunzipped(bytes) : bytes;
+  return isGzipped(path) ? gunzipped(bytes) : bytes;
 }
 
 /** The unpacked bytes; an error of the source becomes one of this stream. */

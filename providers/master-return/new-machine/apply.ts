@@ -1,5 +1,6 @@
 /** Makes an empty machine the master that an archive is of. */
 import { posix } from "node:path";
+import { openingBy } from "../../archive/remote/open-archive.ts";
 import { type StepContext, hostOfChange, permitChange } from "../../change/apply-context.ts";
 import { afterReturn } from "../../change/returns.ts";
 import type { Step } from "../../change/step.ts";
@@ -12,7 +13,7 @@ import { linksList, linksScript } from "../../restore/script.ts";
 import type { Settings } from "../../settings.ts";
 import { sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { archivesOfMaster, openingBy, packedInTar, readArchivedFiles } from "../look-archives.ts";
+import { archivesOfMaster, packedInTar, readArchivedFiles } from "../look-archives.ts";
 import { entriesToRestore, hasApiManifest, manifestPaths } from "./files.ts";
 import { differencesOn } from "./look.ts";
 import { type FirstStart, losingMember } from "./plan.ts";
@@ -53,7 +54,7 @@ export async function unpackMaster(
       `${host.name} gets no files: its machine id is ${machineId}, not ${machine}`,
     );
   const place = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
-  await putBackFiles(host, { ...place, opening: openingBy(settings), differences });
+  await putBackFiles(host, { ...place, opening: openingBy(settings.backup.identity), differences });
   const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
   const stdin = linksList([...new Set(folders), ...entries.links], run);
   await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });

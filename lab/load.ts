@@ -11,15 +11,13 @@ import { join } from "node:path";
 import { messageOf } from "../providers/text/refusal.ts";
 import { runCommand } from "../tools/needs.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
+import { askSteadily } from "./steady-client.ts";
 
 /**
  * Addresses of the lab's network that the machine takes for the time of the load; `balance source` sends them different
  * ways.
  */
 const sourceAddresses = ["192.168.55.101", "192.168.55.102", "192.168.55.103", "192.168.55.104", "192.168.55.105"];
-
-/** Requests that may be under way at the same time. */
-const mostPending = 200;
 
 export interface LoadResult {
   /** All requests: those of their own connections and those on kept ones. */
@@ -81,20 +79,9 @@ export async function startLoad(
   await ip("add");
   const clients = new LoadClients();
   const pairs = balancers.flatMap((balancer) => sourceAddresses.map((source) => ({ balancer, source })));
-  // a timer that comes late makes up for it: the rate is the clock's. But a machine that is too busy is not buried
-  // under what it owes: what is measured is the cluster, and the rate tells
-  const every = (milliseconds: number, ask: () => void) => {
-    if (milliseconds === 0) return [];
-    const begun = Date.now();
-    let asked = 0;
-    return [
-      setInterval(() => {
-        for (let n = 0; n < 3 && asked < (Date.now() - begun) / milliseconds; n += 1, asked += 1)
-          if (clients.waiting < mostPending) ask();
-      }, milliseconds),
-    ];
-  };
-  const timers = pairs.flatMap(({ balancer, source }) => {
+  const every = (milliseconds: number, ask: () => Promise<void>) =>
+    milliseconds === 0 ? [] : [askSteadily(milliseconds, ask)];
+  const stops = pairs.flatMap(({ balancer, source }) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     return [
       ...every(fresh, () => clients.ask(balancer, source)),
@@ -104,14 +91,14 @@ export async function startLoad(
   });
   const started = Date.now();
   if (watches) for (const { balancer, source } of pairs) clients.watch(balancer, source);
-  const end = () => timers.forEach((timer) => clearInterval(timer));
-  const bound = setTimeout(end, limit * 1000);
+  const end = () => Promise.all(stops.map((stop) => stop()));
+  const bound = setTimeout(() => void end(), limit * 1000);
   return {
     stop: async () => {
       clearTimeout(bound);
-      end();
       const seconds = (Date.now() - started) / 1000;
-      await clients.end();
+      clients.endWatches();
+      await end();
       await ip("del");
       return { ...clients.seen, perSecond: clients.seen.requests / seconds };
     },
@@ -144,7 +131,6 @@ class LoadClients {
   };
   readonly #tls = { ca: file("ca.crt"), servername: "kubernetes" };
   readonly #admin = { cert: file("admin.crt"), key: file("admin.key") };
-  readonly #pending = new Set<Promise<void>>();
   /**
    * Connections on which a request was answered. An agent's own `reusedSocket` does not tell of requests that waited in
    * its queue.
@@ -153,18 +139,13 @@ class LoadClients {
   readonly #watching = new Set<() => void>();
   #ending = false;
 
-  get waiting(): number {
-    return this.#pending.size;
-  }
-
-  ask(balancer: string, source: string, way: SendOptions = {}): void {
+  ask(balancer: string, source: string, way: SendOptions = {}): Promise<void> {
     this.seen.requests += 1;
     if (way.reads === true) this.seen.reads.requests += 1;
     const kind = way.reads === true ? " (read)" : way.agent === undefined ? "" : " (kept)";
-    const request = this.#once(balancer, source, way)
-      .catch((error: unknown) => this.#fail(`${source} → ${balancer}${kind}`, error))
-      .finally(() => this.#pending.delete(request));
-    this.#pending.add(request);
+    return this.#once(balancer, source, way).catch((error: unknown) =>
+      this.#fail(`${source} → ${balancer}${kind}`, error),
+    );
   }
 
   /** As every HTTP client does, a request that finds its kept connection closed is sent again on a new one: once. */
@@ -258,9 +239,8 @@ class LoadClients {
     this.seen.failed.push(`${new Date().toISOString()} ${where}: ${messageOf(error)}`);
   }
 
-  async end(): Promise<void> {
+  endWatches(): void {
     this.#ending = true;
-    await Promise.all(this.#pending);
     for (const stop of this.#watching) stop();
   }
 }

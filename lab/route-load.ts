@@ -4,6 +4,7 @@ import { get as getSecure } from "node:https";
 import { text } from "node:stream/consumers";
 import { labPkiFile } from "./cluster-api.ts";
 import { domain, everyHost } from "./cluster.ts";
+import { askSteadily } from "./steady-client.ts";
 
 export interface RouteLoadResult {
   readonly requests: number;
@@ -25,8 +26,6 @@ export const routeEntrances: readonly { readonly balancer: string; readonly port
 ].flatMap((balancer) => ([80, 443] as const).map((port) => ({ balancer, port })));
 
 const routeName = `shop.apps.${domain}`;
-/** A busy machine is not buried under more requests than these at a time. */
-const mostPending = 100;
 
 /**
  * Sends one request on a new connection, and never repeats it.
@@ -50,7 +49,6 @@ export async function askRoute(balancer: string, port: 80 | 443): Promise<string
 /** @param every milliseconds between two requests to one port of one load balancer */
 export function startRouteLoad(every = 200): RunningRouteLoad {
   const result = { requests: 0, failed: [] as string[], answeredBy: {} as Record<string, number> };
-  const pending = new Set<Promise<void>>();
   const ask = async (balancer: string, port: 80 | 443): Promise<void> => {
     result.requests += 1;
     try {
@@ -59,17 +57,10 @@ export function startRouteLoad(every = 200): RunningRouteLoad {
       result.failed.push(`${new Date().toISOString()} ${balancer}:${port}: ${String(error)}`);
     }
   };
-  const timer = setInterval(() => {
-    if (pending.size >= mostPending) return;
-    for (const { balancer, port } of routeEntrances) {
-      const request: Promise<void> = ask(balancer, port).finally(() => pending.delete(request));
-      pending.add(request);
-    }
-  }, every);
+  const stops = routeEntrances.map(({ balancer, port }) => askSteadily(every, () => ask(balancer, port)));
   return {
     stop: async (): Promise<RouteLoadResult> => {
-      clearInterval(timer);
-      await Promise.all(pending);
+      await Promise.all(stops.map((stop) => stop()));
       return result;
     },
   };

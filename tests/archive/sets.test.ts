@@ -1,11 +1,11 @@
 /** Sets of backups in a real folder: which one is booted, and which one stands for a lost file. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { type BackupKind, backupPlace } from "../../providers/archive/names.ts";
-import { storedBackups } from "../../providers/archive/remote/stored-sets.ts";
+import { newestMasterArchives, storedBackups } from "../../providers/archive/remote/stored-sets.ts";
 import { backupSetsOf, chooseBackupSet } from "../../providers/archive/sets.ts";
 import { drillBackups } from "../../providers/backup-drill/apply-drill.ts";
 import { lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
@@ -98,4 +98,19 @@ test("a later snapshot of any member stands for a lost one", async () => {
   const later = taken("etcd-snapshot", "m1", 2);
   rmSync(outputs.snapshot.archive);
   assert.deepEqual(await etcdSnapshot.superseded(outputs), { snapshot: later, configs: {} });
+});
+
+test("a master's newest archive may be uncompressed or encrypted; a part and a snapshot do not count", async () => {
+  const writtenOn = (day: number, kind: BackupKind, host: string, ending: string): void => {
+    const { archive } = taken(kind, host, day);
+    utimesSync(archive, day, day);
+    renameSync(archive, archive.replace(/\.(?:tar\.gz|db)$/, ending));
+  };
+  writtenOn(1, "master", "m0", ".tar.gz");
+  writtenOn(2, "master", "m0", ".tar");
+  writtenOn(3, "master", "m0", ".tar.gz.part");
+  writtenOn(4, "master", "m1", ".tar.age");
+  writtenOn(5, "etcd-snapshot", "m2", ".db");
+  assert.deepEqual(await newestMasterArchives(folder), { m0: 2000, m1: 4000 });
+  assert.deepEqual(await newestMasterArchives(join(folder, "not-there")), {});
 });

@@ -1,5 +1,5 @@
 /** The backups that lie on this machine, whoever took them. */
-import { readdir } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
 import { errorCode } from "../../remote/host/errors.ts";
@@ -23,6 +23,17 @@ export async function storedBackups(archive: string): Promise<ListedBackup[]> {
   const hosts = (await namesIn(archive)).filter(isHostName);
   const each = hosts.map(async (host) => backupsAmong(await namesIn(join(archive, host)), join(archive, host), host));
   return (await Promise.all(each)).flat();
+}
+
+/** When each master's newest archive was written: host → milliseconds since the epoch. */
+export async function newestMasterArchives(archive: string): Promise<Record<string, number>> {
+  const newest = new Map<string, number>();
+  for (const { kind, host, archive: path } of await storedBackups(archive)) {
+    // a backup that runs meanwhile removes old ones
+    const file = kind === "master" ? await stat(path).catch(() => undefined) : undefined;
+    if (file !== undefined) newest.set(host, Math.max(file.mtimeMs, newest.get(host) ?? 0));
+  }
+  return Object.fromEntries(newest);
 }
 
 const hashAndSize = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });

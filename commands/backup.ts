@@ -1,5 +1,4 @@
 /** `backup`: takes a fresh set of the declared hosts, and changes nothing else. It needs neither pulumi nor its state. */
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { Step } from "../providers/change/step.ts";
 import type { Change, World } from "../providers/change/world.ts";
@@ -11,18 +10,14 @@ import { hostsInService } from "../providers/master-backup/in-service.ts";
 import { masterBackup } from "../providers/master-backup/resource.ts";
 import { addressesOf, stayingMasters } from "../providers/openshift/host/roles.ts";
 import { countedNoun } from "../providers/pages/layout.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
-import { main, showProgress, withProgress } from "../tools/say.ts";
+import { showProgress, withProgress } from "../tools/say.ts";
 import { flagOption, stackOptions, withUsage } from "./command-line.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
 
-const usage = `usage: ${ownCommand("backup", "[--quiet]")} [--stack <name> | --config-file <path>]
-Exit status: 0 when every declared master and etcd are backed up; 1 when anything is missing: what could be taken, was.`;
-
 export const backupCommandOptions = (words: readonly string[]): StackChoice & { readonly quiet: boolean } =>
-  withUsage(usage, () => {
+  withUsage("backup", () => {
     const { values } = parseArgs({ args: [...words], options: { quiet: flagOption, ...stackOptions } });
     return { quiet: values.quiet, stack: values.stack, configFile: values["config-file"] };
   });
@@ -95,5 +90,3 @@ function stepsInWords(done: readonly Step[]): string {
   const snapshot = count("snapshot") === 0 ? "no snapshot" : "a snapshot";
   return `${countedNoun(count("master"), "master")}, ${countedNoun(count("etcd-config"), "member")}, ${snapshot}${count("drill") === 0 ? "" : "; it has booted"}`;
 }
-
-if (process.argv[1] === join(import.meta.dirname, "backup.ts")) await main(() => backupCommand(process.argv.slice(2)));

@@ -1,17 +1,17 @@
 /** `doctor`: could a master be retired tonight? Looks, and touches nothing. */
-import { readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { newestMasterArchives } from "../providers/archive/remote/stored-sets.ts";
 import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
 import { preflight } from "../providers/preflight/resource.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { main, withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/say.ts";
 import {
-  type DocumentForm,
   chosenForm,
+  type DocumentForm,
   documentIn,
+  endWithManualLine,
   formOptions,
   printOrWrite,
   stackOptions,
@@ -22,16 +22,13 @@ import { type Diagnosis, answerFor, diagnosisOf, hostStates, retirementOf } from
 import { projectFolder } from "./project.ts";
 import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
 
-const usage = `usage: openshift-masters doctor [--html | --json] [--output <file>] [--stack <name> | --config-file <path>]
-Exit status: 0 when every master could be retired, at most with a risk to accept; 1 when something has to be mended first.`;
-
 interface DoctorOptions extends StackChoice {
   readonly form: DocumentForm;
   readonly output: string | undefined;
 }
 
 export const doctorOptions = (words: readonly string[]): DoctorOptions =>
-  withUsage(usage, () => {
+  withUsage("doctor", () => {
     const { values } = parseArgs({ args: [...words], options: { ...formOptions, ...stackOptions } });
     return { form: chosenForm(values), output: values.output, stack: values.stack, configFile: values["config-file"] };
   });
@@ -40,7 +37,8 @@ export async function doctorCommand(words: readonly string[]): Promise<number> {
   const options = doctorOptions(words);
   const diagnosis = await diagnose(options);
   printOrWrite(documentIn(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
-  return diagnosis.masters.some(({ answer }) => answer === "no") ? 1 : 0;
+  if (diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;
+  return endWithManualLine(options.form, "change-refused");
 }
 
 async function diagnose(options: DoctorOptions): Promise<Diagnosis> {
@@ -62,28 +60,9 @@ async function diagnose(options: DoctorOptions): Promise<Diagnosis> {
     if (first === undefined) throw new Refusal("settings", "no master is declared");
     const { world, change } = first;
     const answers = looks.map(({ answer }) => answer);
-    const hosts = hostStates(world, change, newestBackups(session.archive));
+    const hosts = hostStates(world, change, await newestMasterArchives(session.archive));
     return { ...diagnosisOf(world, change, hosts, answers, new Date()), drills: await lastDrillsIn(session.archive) };
   } finally {
     await session.close();
   }
 }
-
-/** The newest archive of each host: host → milliseconds since the epoch. */
-function newestBackups(archive: string): Record<string, number> {
-  const folders = namesInFolder(archive);
-  return Object.fromEntries(
-    folders.flatMap((host) => {
-      const times = namesInFolder(join(archive, host))
-        .filter((name) => name.startsWith(`${host}-`) && /\.tar\.gz(?:\.age)?$/.test(name))
-        .map((name) => statSync(join(archive, host, name)).mtimeMs);
-      return times.length === 0 ? [] : [[host, Math.max(...times)]];
-    }),
-  );
-}
-
-function namesInFolder(path: string): string[] {
-  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true ? readdirSync(path) : [];
-}
-
-if (process.argv[1] === join(import.meta.dirname, "doctor.ts")) await main(() => doctorCommand(process.argv.slice(2)));

@@ -1,5 +1,5 @@
 /** `drill`: boots a set of backups on this machine, closed off, and tells on one page what came up. */
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { openingBy } from "../providers/archive/remote/open-archive.ts";
 import { drillBackups } from "../providers/backup-drill/apply-drill.ts";
@@ -8,12 +8,12 @@ import { withRole } from "../providers/openshift/host/roles.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { declaredHosts } from "../providers/settings.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
-import { main, showProgress } from "../tools/say.ts";
+import { showProgress } from "../tools/say.ts";
 import {
   chosenForm,
   type DocumentForm,
   documentIn,
+  endWithManualLine,
   flagOption,
   formOptions,
   printOrWrite,
@@ -24,10 +24,6 @@ import {
 import { drillHtml, drillText } from "./documents/drill-page.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
-
-const usage = `usage: ${ownCommand("drill", "[<set>]")} [--master <name>] [--identity <file>] [--programs <folder>]
-                          [--html | --json] [--output <file>] [--quiet] [--stack <name> | --config-file <path>]
-Exit status: 0 when the set has booted; 1 when it has not, or could not be tried.`;
 
 interface DrillOptions extends StackChoice {
   /** A set's name, its run id, or one of its files. */
@@ -42,7 +38,7 @@ interface DrillOptions extends StackChoice {
 }
 
 export const drillOptions = (words: readonly string[]): DrillOptions =>
-  withUsage(usage, () => {
+  withUsage("drill", () => {
     const options = {
       master: textOption,
       identity: textOption,
@@ -92,10 +88,8 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
       printOrWrite(documentIn(options.form, report, { text: drillText, html: drillHtml }), output);
     if (report.result === "passed") return 0;
     if (quiet || output !== undefined) process.stderr.write(drillText(report));
-    return 1;
+    return endWithManualLine(options.form, "drill-failed");
   } finally {
     await session.close();
   }
 }
-
-if (process.argv[1] === join(import.meta.dirname, "drill.ts")) await main(() => drillCommand(process.argv.slice(2)));

@@ -11,9 +11,6 @@ import { flagOption, textOption, withUsage } from "./command-line.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { findProjectSetup } from "./init/setup.ts";
 
-const usage =
-  "usage: openshift-masters init [--inventory <file or folder>] [--stack <name>] [--user <name>] [--key <private key>] [--yes]";
-
 interface InitOptions {
   readonly inventory: string;
   readonly stack: string;
@@ -23,7 +20,7 @@ interface InitOptions {
 }
 
 const initOptions = (words: readonly string[]): InitOptions =>
-  withUsage(usage, () => {
+  withUsage("init", () => {
     const options = { inventory: textOption, stack: textOption, user: textOption, key: textOption, yes: flagOption };
     const { values } = parseArgs({ args: [...words], options });
     const { inventory = defaultInventory().path, stack = "prod", user, key, yes } = values;

@@ -1,5 +1,4 @@
 /** `lock show | clear`: shows who holds the lock on each master, and clears it if its owner is proved gone. */
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { ownLogInOf } from "../providers/change/log-ins.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
@@ -8,17 +7,13 @@ import { lockPath } from "../providers/remote/lock/script.ts";
 import { showLock } from "../providers/remote/lock/status.ts";
 import { judgingMachine } from "../providers/remote/machine/process.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
 import { escapeControls } from "../providers/text/quote.ts";
 import { messageOf } from "../providers/text/refusal.ts";
-import { main } from "../tools/say.ts";
 import { stackOptions, withUsage } from "./command-line.ts";
 import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
 
-const usage = `usage: ${ownCommand("lock", "show")} | clear [--stack <name> | --config-file <path>]`;
-
 export const lockOptions = (words: readonly string[]): StackChoice & { verb: "show" | "clear" } =>
-  withUsage(usage, () => {
+  withUsage("lock", () => {
     const { values, positionals } = parseArgs({ args: [...words], options: stackOptions, allowPositionals: true });
     const [verb, ...more] = positionals;
     if (more.length > 0 || (verb !== "show" && verb !== "clear")) throw new Error("show or clear?");
@@ -72,5 +67,3 @@ function printReport({ name }: RemoteHost, { good, lines }: LockReport): boolean
   console.log([`${name}: ${first}`, ...more].join("\n"));
   return good;
 }
-
-if (process.argv[1] === join(import.meta.dirname, "lock.ts")) await main(() => lockCommand(process.argv.slice(2)));

@@ -1,11 +1,11 @@
 /** `migrate`: makes the state of a checkout's stack load the installed package instead. */
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
+import { ownCommand } from "../providers/text/own-command.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { askPulumi } from "../tools/engine.ts";
+import { usageOf } from "./help.ts";
 import { stackWords } from "./pulumi-words.ts";
-
-const usage = "usage: openshift-masters migrate [--stack <name>]";
 
 /** The exported state in which every resource of ours loads the package; all else is as it was. */
 export function migratedState(text: string): { text: string; changed: number } {
@@ -26,7 +26,7 @@ export function migratedState(text: string): { text: string; changed: number } {
 
 export async function migrateCommand(words: readonly string[]): Promise<number> {
   const stack = stackWords(words);
-  if (words.length > stack.length) throw new Refusal("usage", usage);
+  if (words.length > stack.length) throw new Refusal("usage", usageOf("migrate"));
   const pulumi = (...args: readonly string[]): Promise<string> =>
     askPulumi([...args, ...stack]).catch((error: unknown) => {
       throw new Refusal("usage", `pulumi ${args.join(" ")} failed, and the state is as it was: ${messageOf(error)}`);
@@ -46,6 +46,8 @@ export async function migrateCommand(words: readonly string[]): Promise<number> 
   } finally {
     rmSync(next);
   }
-  console.log(`the state loads the package now; no host was touched. The way back: pulumi stack import --file ${kept}`);
+  console.log(
+    `the state loads the package now; no host was touched. The way back: ${ownCommand("pulumi", "stack", "import", "--file", kept)}`,
+  );
   return 0;
 }

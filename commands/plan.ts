@@ -1,7 +1,6 @@
 /** `plan`: what a preview shows, as a document. */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { z } from "zod";
 import { planVariable } from "../providers/lifecycle/approval.ts";
@@ -9,14 +8,12 @@ import { type PlanDocument, planSchema } from "../providers/pages/document.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
-import { main, withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/say.ts";
 import { readPlanFile, withPlanFile } from "./approved.ts";
 import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
 import { planHtml } from "./documents/plan-html.ts";
 import { planMarkdown } from "./documents/plan-markdown.ts";
 import { projectFolder } from "./project.ts";
-
-const usage = `usage: openshift-masters plan [--html | --markdown | --json | --schema] [--output <file>] [--stack <name>] [--config-file <file>]`;
 
 interface PlanOptions {
   readonly form: "html" | "markdown" | "json" | "schema";
@@ -26,7 +23,7 @@ interface PlanOptions {
 }
 
 export const planOptions = (words: readonly string[]): PlanOptions =>
-  withUsage(usage, () => {
+  withUsage("plan", () => {
     const flags = { html: flagOption, markdown: flagOption, json: flagOption, schema: flagOption };
     const { values } = parseArgs({ args: [...words], options: { ...flags, output: textOption, ...stackOptions } });
     const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
@@ -75,5 +72,3 @@ const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
       throw new Refusal("change-refused", failure ?? "pulumi's preview has left no plan");
     return readPlanFile(path);
   });
-
-if (process.argv[1] === join(import.meta.dirname, "plan.ts")) await main(() => planCommand(process.argv.slice(2)));

@@ -9,8 +9,13 @@ const optionsWithValue =
 const verbAt = (words: readonly string[]): number =>
   words.findIndex((word, at) => !word.startsWith("-") && !optionsWithValue.test(words[at - 1] ?? ""));
 
+/** Without the options in front of the command. */
+export const fromVerb = (words: readonly string[]): string[] => words.slice(Math.max(0, verbAt(words)));
+
 const hasOption = (words: readonly string[], ...names: readonly string[]): boolean =>
   words.some((word) => names.some((name) => word === name || word.startsWith(`${name}=`)));
+
+export const wantsHelp = (words: readonly string[]): boolean => hasOption(words, "--help", "-h");
 
 /** Does this command write a line into the stack's history that has no message of its own yet? */
 export const wantsMessage = (words: readonly string[]): boolean =>
@@ -32,7 +37,7 @@ const runsProgram = (words: readonly string[], verb: string): string[] =>
 export function readableWords(words: readonly string[], message?: string): string[] {
   const at = verbAt(words);
   const verb = words[at] ?? "";
-  if (!updateVerbs.includes(verb) || hasOption(words, "--help", "-h")) return [...words];
+  if (!updateVerbs.includes(verb) || wantsHelp(words)) return [...words];
   const forPeople = hasOption(words, "--json", "-j")
     ? []
     : ["--suppress-outputs", ...(message === undefined ? [] : ["--message", message])];

@@ -4,22 +4,37 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { askPulumi, pulumiProgram } from "../tools/engine.ts";
 import { main } from "../tools/say.ts";
+import { type CommandName, helpOf, helpOfPulumi, withManualLine } from "./help.ts";
 import { projectFolder } from "./project.ts";
-import { messageFor, readableWords, stackWords, wantsMessage } from "./pulumi-words.ts";
+import { fromVerb, messageFor, readableWords, stackWords, wantsHelp, wantsMessage } from "./pulumi-words.ts";
 
 /** Replaces this process by pulumi; where that is not possible, runs it and returns its exit status. */
 export async function pulumiCommand(words: readonly string[]): Promise<number> {
-  if (words.some((word) => word.startsWith("--approved"))) {
-    const { readApprovedOption, upApproved } = await import("./approved.ts");
-    const { approved, rest } = readApprovedOption(words);
-    return upApproved(approved, (more) => runInProject(rest, more));
+  const explained = wantsHelp(words) ? explainedCommand(words) : undefined;
+  if (explained !== undefined) {
+    // ours comes last: pulumi's own help is longer than a screen
+    const code = await runInProject(words, {});
+    process.stdout.write(`\n${helpOf(explained)}`);
+    return code;
   }
+  if (words.some((word) => word.startsWith("--approved")))
+    return withManualLine("up", async () => {
+      const { readApprovedOption, upApproved } = await import("./approved.ts");
+      const { approved, rest } = readApprovedOption(words);
+      return upApproved(approved, (more) => runInProject(rest, more));
+    });
   const { program, env } = await pulumiProgram();
   const all = await preparedWords(words);
   // becoming pulumi, instead of starting it, leaves the terminal, the signals and the exit code to it alone
   return process.execve === undefined
     ? spawnPulumi(program, all, env)
     : process.execve(program, ["pulumi", ...all], env);
+}
+
+/** The command of pulumi that these words name, if we have a help of our own for it. */
+function explainedCommand(words: readonly string[]): CommandName | undefined {
+  const typed = `${fromVerb(words).join(" ")} `;
+  return (Object.keys(helpOfPulumi) as CommandName[]).find((name) => typed.startsWith(`${name} `));
 }
 
 /** In the project's folder, with what makes screen and history readable. */

@@ -1,7 +1,7 @@
 /** `record [<run>]`: lists the runs that changed something, or the steps and commands of one of them. */
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { type RecordedRun, readRecord } from "../providers/remote/record/read.ts";
@@ -10,7 +10,6 @@ import { transcriptIn } from "../providers/remote/record/transcript.ts";
 import type { Settings } from "../providers/settings.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { main } from "../tools/say.ts";
 import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
 import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
@@ -24,8 +23,6 @@ import {
   transcriptLines,
 } from "./recorded-lines.ts";
 import { type StackChoice, passphraseVariable, settingsOfStack } from "./stack-settings.ts";
-
-const usage = `usage: ${ownCommand("record", "[<run>]")} [--journals] [--commands] [--all] [--html [--output <file>]] [--archive <folder> | --stack <name> | --config-file <path>]`;
 
 /** Runs that are listed, and lines that are printed of one, without --all. */
 const mostRuns = 50;
@@ -44,7 +41,7 @@ interface RecordOptions extends StackChoice {
 }
 
 export const recordOptions = (words: readonly string[]): RecordOptions =>
-  withUsage(usage, () => {
+  withUsage("record", () => {
     const switches = { commands: flagOption, all: flagOption, html: flagOption, journals: flagOption };
     const options = { ...switches, archive: textOption, output: textOption, ...stackOptions };
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
@@ -132,6 +129,3 @@ function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterab
     yield line;
   }
 }
-
-if (process.argv[1] === join(import.meta.dirname, "record.ts"))
-  await main(() => showRecordCommand(process.argv.slice(2)));

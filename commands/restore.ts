@@ -1,6 +1,6 @@
 /** `restore`: puts a master's files back from a backup. It lists them first, and asks on a terminal. */
 import { randomBytes } from "node:crypto";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { backupPlace } from "../providers/archive/names.ts";
 import { openingBy } from "../providers/archive/remote/open-archive.ts";
@@ -20,16 +20,12 @@ import {
   restoreFileNames,
 } from "../providers/restore/compare.ts";
 import type { Settings } from "../providers/settings.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
 import { escapeControls } from "../providers/text/quote.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { main, withProgress } from "../tools/say.ts";
+import { withProgress } from "../tools/say.ts";
 import { askToConfirm, flagOption, stackOptions, textOption, withUsage } from "./command-line.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
-
-const usage = `usage: ${ownCommand("restore", "--host")} <host> --from <archive> [--files <absolute name>…] [--list] [--yes] [--skip-links]
-                          [--other-machine] [--address <address>] [--sha256 <hash>] [--stack <name> | --config-file <path>]`;
 
 interface RestoreOptions extends StackChoice {
   readonly host: string;
@@ -44,7 +40,7 @@ interface RestoreOptions extends StackChoice {
 }
 
 export const restoreOptions = (words: readonly string[]): RestoreOptions =>
-  withUsage(usage, () => {
+  withUsage("restore", () => {
     const options = {
       ...{ host: textOption, from: textOption, address: textOption, sha256: textOption, ...stackOptions },
       ...{ list: flagOption, yes: flagOption, "skip-links": flagOption, "other-machine": flagOption },
@@ -167,6 +163,3 @@ function reportRestored(host: RemoteHost, changes: readonly FileDifference[], ru
   console.log("nothing was restarted; these read what was put back:");
   for (const advice of restartAdvice(changes.map(({ entry }) => entry.path))) console.log(`  ${advice}`);
 }
-
-if (process.argv[1] === join(import.meta.dirname, "restore.ts"))
-  await main(() => restoreCommand(process.argv.slice(2)));

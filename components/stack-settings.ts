@@ -2,11 +2,13 @@
 import * as pulumi from "@pulumi/pulumi";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
 import { type Settings, misspeltKeys, settingKeys, settingsFrom, unknownKeys } from "../providers/settings.ts";
+import { manualLine, type ManualPlace } from "../providers/text/manual.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";
 
 /** Ends the program with a sentence and no stack trace: Pulumi would spend seconds and gigabytes inspecting one. */
-const refusal = (message: string): Error => Object.assign(new pulumi.RunError(message), { stack: "" });
+const refusal = (message: string, place: ManualPlace = { page: "docs/configure.md" }): Error =>
+  Object.assign(new pulumi.RunError(`${message}\n\n${manualLine(place)}`), { stack: "" });
 
 /**
  * What stands below `openshift-masters:`, whatever the project is called, and what the program sets itself.
@@ -37,6 +39,7 @@ export function stackSettings(given: ControlPlaneSettings): {
   if (missing?.hopeless === true)
     throw refusal(
       `${missing.told}. The engine may not fetch it by itself (PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION). Nothing was touched.`,
+      { page: "docs/load-balancers.md", section: "The plugin" },
     );
   if (missing !== undefined)
     void pulumi.log.warn(`${missing.told}. The engine tries to fetch it now; if it cannot, nothing is touched.`);

@@ -7,12 +7,17 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
+import { helpByName } from "../commands/help.ts";
 import { logInFields, settingsSchema } from "../providers/settings.ts";
+import type { ManualPlace } from "../providers/text/manual.ts";
+import { manualPlaceByCode } from "../providers/text/refusal-codes.ts";
 import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
 
 const documentsRoot = join(import.meta.dirname, "..");
 const read = (path: string): string => readFileSync(join(documentsRoot, path), "utf8");
-const pages = ["README.md", "SECURITY.md", "lab/README.md", ...globSync("docs/*.md", { cwd: documentsRoot }).sort()];
+/** What administrators read. */
+const manualPages = ["README.md", ...globSync("docs/*.md", { cwd: documentsRoot }).sort()];
+const pages = [...manualPages, "SECURITY.md", "CONTRIBUTING.md", "CHANGELOG.md", "examples/README.md", "lab/README.md"];
 
 /** Without blocks of code. */
 const proseOf = (page: string): string => page.replace(/^(`{3,})[^]*?^\1$/gm, "");
@@ -58,6 +63,48 @@ test("README is short", () => {
   assert.ok(read("README.md").trimEnd().split("\n").length <= 150);
 });
 
+test("the manual without the page on restoring has at most 14,000 words", () => {
+  const words = manualPages.filter((page) => page !== "docs/restore.md").flatMap((page) => read(page).match(/\S+/g));
+  assert.ok(words.length <= 14_000, `${words.length} words`);
+});
+
+test("the package's story types every command of the manual", () => {
+  // the blocks of these two are run as they stand
+  const texts = manualPages.map((page) =>
+    ["docs/restore.md", "docs/team.md"].includes(page)
+      ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
+      : read(page),
+  );
+  const commands = new Set(texts.flatMap((text) => text.match(/npx openshift-masters [a-z][^`#\n]*[^`#\s]/g) ?? []));
+  assert.ok(commands.size > 20, "commands are not found");
+  const story = read("tests/lab/package.test.ts");
+  assert.deepEqual(
+    [...commands].filter((command) => !story.includes(`"${command}"`) && !story.includes(`\`${command}\``)),
+    [],
+  );
+});
+
+test("the manual has one way to type a command", () => {
+  const scripts = manualPages.flatMap((page) => read(page).match(/npm run (?:-s )?[a-z][\w:]*/g) ?? []);
+  assert.deepEqual(
+    scripts.filter((script) => !/ (?:demo|test:all|bench(?::\w+)?)$/.test(script)),
+    // the sentence that says what stands for it in a checkout
+    ["npm run pulumi"],
+  );
+});
+
+test("every place that a refusal or a help points to is there, and comes with the package", () => {
+  const { files } = JSON.parse(read("package.json")) as { files: string[] };
+  const helps = Object.values(helpByName).map(({ manual }) => manual);
+  const places: ManualPlace[] = [...Object.values(manualPlaceByCode), ...helps];
+  assert.ok(places.length > 200, "places are not found");
+  for (const { page, section } of places) {
+    assert.ok([...files, "README.md"].includes(page.split("/")[0] ?? ""), page);
+    if (section !== undefined) assert.ok(read(page).includes(`\n## ${section}\n`), `${page}: ${section}`);
+    else assert.ok(pages.includes(page), page);
+  }
+});
+
 test("every link within the repository leads somewhere", () => {
   const links = pages.flatMap((page) =>
     [...proseOf(read(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => ({ page, link })),
@@ -70,7 +117,7 @@ test("every link within the repository leads somewhere", () => {
 test("README leads to every page", () => {
   const readme = read("README.md");
   assert.deepEqual(
-    pages.slice(1).filter((page) => !readme.includes(`](${page})`)),
+    pages.slice(1).filter((page) => page !== "examples/README.md" && !readme.includes(`](${page})`)),
     [],
   );
 });
@@ -79,7 +126,7 @@ test("every file of the repository that a page names is there", () => {
   const named = pages.flatMap((page) =>
     codeIn(proseOf(read(page)))
       .filter((code) =>
-        /^(?:bench|commands|components|docs|lab|providers|scripts|tests|tools)\/[\w./{},-]+$/.test(code),
+        /^(?:bench|commands|components|docs|examples|lab|providers|scripts|tests|tools)\/[\w./{},-]+$/.test(code),
       )
       .map((path) => ({ page, path })),
   );
@@ -95,7 +142,7 @@ test("every page that the program names is there", () => {
     cwd: documentsRoot,
   });
   const named = sources.flatMap((source) =>
-    [...read(source).matchAll(/\b(?:docs\/[\w-]+|README|SECURITY)\.md(?:#[\w-]+)?/g)].map(([link]) => ({
+    [...read(source).matchAll(/\b(?:docs\/[\w-]+|README|SECURITY|CONTRIBUTING)\.md(?:#[\w-]+)?/g)].map(([link]) => ({
       source,
       link,
     })),
@@ -161,21 +208,21 @@ test("refusals are found by the words that the program says", () => {
     .map((path) => read(path).replaceAll("\\`", "`"))
     .join("\n")
     .replace(/["`] \+\s*["`]/g, "");
-  const words = [...read("docs/refusals.md").matchAll(/^\| refused .*\n(?:\|.*\n)+/gm)]
-    .flatMap(([table]) => firstCells(table))
-    .flatMap(codeIn)
+  // a message is quoted by three plain words or more
+  const words = codeIn(proseOf(read("docs/refusals.md")))
+    .filter((code) => /^(?!etcdctl|oc )\w+ \S+ \S/.test(code))
     .flatMap((code) => code.split("…"))
     .map((part) => part.trim())
     .filter((part) => part !== "");
-  assert.ok(words.length > 50, "words are not found");
+  assert.ok(words.length > 10, "words are not found");
   assert.deepEqual(
     words.filter((part) => !output.includes(part)),
     [],
   );
 });
 
-test("the limits have the figures of the last grid of faults", () => {
-  const limits = read("docs/limits.md");
+test("the figures have those of the last grid of faults", () => {
+  const figures = read("docs/figures.md").replaceAll(/\s+/g, " ");
   for (const figure of faultSummary(readFaultRecord(read("tests/grid/faults.json"))))
-    assert.ok(limits.includes(figure), `docs/limits.md lacks: ${figure}`);
+    assert.ok(figures.includes(figure), `docs/figures.md lacks: ${figure}`);
 });

@@ -223,7 +223,7 @@ function mustNotLag(host: RemoteHost, options: SnapshotOptions, revision: string
   if (BigInt(now.revision) - BigInt(revision) > BigInt(options.maximumLag ?? 10_000))
     throw wrong(
       `it holds revision ${revision}, the member is at ${now.revision} by now`,
-      "see what writes so much, or allow a greater lag",
+      "see what writes so much, and run this again",
     );
 }
 

@@ -21,7 +21,7 @@ import { refusalPage } from "../pages/refusal-page.ts";
 import { noDepartures } from "../preflight/list-of-masters/departures.ts";
 import { withoutForeignMachines } from "../preflight/reaching-the-hosts/foreign-machines.ts";
 import { escapeControls } from "../text/quote.ts";
-import { Refusal, messageOf, refusalTexts } from "../text/refusal.ts";
+import { manualLineOf, messageOf, Refusal, refusalTexts } from "../text/refusal.ts";
 import { type PlannedSteps, type StepProgress, clusterAfterFailure } from "./apply-carry-out.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
@@ -303,7 +303,8 @@ export class Lifecycle {
       const left = steps.filter((step) => !progress.done.has(step));
       const now =
         progress.begun.size === 0 || error instanceof Interrupted ? "" : await clusterAfterFailure(session, wanted);
-      const message = `${messageOf(error)}${stepsInHand(left, progress.begun)}${now}`;
+      const manual = error instanceof Refusal ? `\n\n${manualLineOf(error)}` : "";
+      const message = `${messageOf(error)}${stepsInHand(left, progress.begun)}${now}${manual}`;
       throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record });
     } finally {
       await session.connections.tellJournals();

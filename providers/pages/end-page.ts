@@ -62,15 +62,17 @@ export function endPage(end: RunEnd): string {
 const inState = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
 
-const reportCommand = "pulumi stack output report";
+const reportCommand = "pulumi stack output report --json";
 
 /** What on retired hosts still opens the cluster. */
 function credentialsIn(reports: readonly RetirementRecord[]): string[] {
   const count = sumOf(reports, (report) => report.credentials.length);
   if (count === 0) return [];
+  // not "there": the line before names hosts that stay
+  const where = `on the retired ${reports.length === 1 ? "host" : "hosts"}`;
   const what = reports.every(({ destroyed }) => destroyed === true)
-    ? "the backups and etcd's data there, when nobody needs the way back"
-    : `${countedNoun(count, "credential")} there that still open the cluster`;
+    ? `the backups and etcd's data ${where}, when nobody needs the way back`
+    : `${countedNoun(count, "credential")} ${where} that still open the cluster`;
   return [`destroy ${what}: \`${reportCommand}\` has the commands`];
 }
 

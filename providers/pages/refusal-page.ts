@@ -1,5 +1,5 @@
 /** The page of a refused change, shown instead of its plan. */
-import { type Refusal, acknowledgeLine, missingRisks, refusalTexts } from "../text/refusal.ts";
+import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
 /** The most reasons that are shown; with many hosts one cause may give hundreds. */
@@ -22,7 +22,8 @@ export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly 
           ...refusalTexts(shown).map((reason, at) => `  ${at + 1}. ${reason}`),
           ...more,
         ];
-  return [...page, ...acceptanceLines(missingRisks(shown), acknowledged)].join("\n");
+  const manual = new Set(shown.map(manualLineOf));
+  return [...page, ...acceptanceLines(missingRisks(shown), acknowledged), "", ...manual].join("\n");
 }
 
 /** The line to paste, once for all risks of the page. */
@@ -35,6 +36,7 @@ function acceptanceLines(missing: readonly string[], acknowledged: readonly stri
       (name) =>
         `\`host-gone:${name}\` is for a machine that is off for good: nothing is switched off there, and if a master still runs, its API goes on answering as before.`,
     ),
+    ...(missing.includes("below-three-masters") ? ["If you did not mean to go below three, put the line back."] : []),
     `To accept ${missing.length === 1 ? "this risk" : "these risks"}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml (docs/risks.md):`,
     "",
     acknowledgeLine(acknowledged, missing),

@@ -1,6 +1,6 @@
-/** The credentials that stay on a retired master. A test compares this table with docs/retired-host.md. */
+/** The credentials that stay on a retired master. A test compares this table with docs/rotate.md. */
 
-/** What makes a credential worthless; the headings of docs/retired-host.md. */
+/** What makes a credential worthless; the headings of docs/rotate.md. */
 export type Rotation =
   | "OpenShift's CA"
   | "The masters' certificates"
@@ -161,7 +161,7 @@ export const destroyableCredentials = (host: string, backupDirectory: string, as
     (credential) => credential.lastUndo !== true && credential.opensOthers !== true,
   );
 
-/** How to make copied credentials worthless, in short; docs/retired-host.md has the details. */
+/** How to make copied credentials worthless, in short; docs/rotate.md has the details. */
 export const rotationAdvice: Readonly<Record<Rotation, string>> = {
   "OpenShift's CA":
     "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",
@@ -169,7 +169,7 @@ export const rotationAdvice: Readonly<Record<Rotation, string>> = {
   "etcd's CA":
     "ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml",
   "The service accounts' key":
-    "no playbook: a new pair by `oc adm ca create-key-pair` on every master, every token Secret deleted, every pod restarted",
+    "no playbook: one new pair by `oc adm ca create-key-pair`, copied to every master, every token Secret deleted, every pod restarted",
   "The bootstrap token":
     "oc delete the node-bootstrapper-token Secrets in openshift-infra, then a new bootstrap.kubeconfig for the nodes",
   "Passwords and other logins":

@@ -18,7 +18,7 @@ export interface KeptCredential {
   readonly notAfter?: string;
   /** Files in a folder. */
   readonly files?: number;
-  /** Which rotation makes a copy of it worthless: a heading of docs/retired-host.md. */
+  /** Which rotation makes a copy of it worthless: a heading of docs/rotate.md. */
   readonly rotation: Rotation;
 }
 
@@ -133,8 +133,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   return [
     ...lines,
     record.reachable
-      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/retired-host.md):"
-      : "To make them worthless (docs/retired-host.md):",
+      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):"
+      : "To make them worthless (docs/rotate.md):",
     ...indented(
       [...new Set(kept.map(({ rotation }) => rotation))].map((rotation) => `${rotation}: ${rotationAdvice[rotation]}`),
     ),

@@ -1,4 +1,5 @@
-import type { RefusalCode } from "./refusal-codes.ts";
+import { manualLine } from "./manual.ts";
+import { type RefusalCode, manualPlaceByCode } from "./refusal-codes.ts";
 
 /** What is known of a refusal besides its code and its text. */
 export interface RefusalFacts {
@@ -50,6 +51,9 @@ export class Unanswered extends Refusal {
     super("unanswered", text, facts);
   }
 }
+
+/** Where the manual explains a refusal: its last line on the screen. */
+export const manualLineOf = ({ code }: Refusal): string => manualLine(manualPlaceByCode[code]);
 
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 

@@ -51,10 +51,11 @@ function tool(...words: string[]): Promise<{ code: number | null; output: string
   openshift-masters:inventory: { path: ./hosts }
 `,
   );
-  const script = join(import.meta.dirname, "../../commands/lock.ts");
+  const script = join(import.meta.dirname, "../../commands/cli.ts");
   const child = spawn(process.execPath, [
     "--disable-warning=ExperimentalWarning",
     script,
+    "lock",
     ...words,
     "--config-file",
     config,

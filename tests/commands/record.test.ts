@@ -11,9 +11,9 @@ import { recordOptions } from "../../commands/record.ts";
 const folder = mkdtempSync(join(tmpdir(), "record-tool-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 const archive = join(folder, "backups");
-const tool = join(import.meta.dirname, "../../commands/record.ts");
+const tool = join(import.meta.dirname, "../../commands/cli.ts");
 const asked = (...words: string[]) => {
-  const args = ["--disable-warning=ExperimentalWarning", tool, ...words];
+  const args = ["--disable-warning=ExperimentalWarning", tool, "record", ...words];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
   return { status, stdout, stderr };
 };
@@ -62,7 +62,7 @@ test("the archive is that of the stack; its passphrase is not asked for", () => 
   assert.match(stdout, /^run +alive$/m);
   const unknown = asked("--config-file", config, "nobody");
   assert.deepEqual(
-    [unknown.status, unknown.stderr.trim()],
+    [unknown.status, unknown.stderr.split("\n")[0]],
     [1, "there is no run nobody in the record; `npm run record` lists them"],
   );
 });

@@ -65,9 +65,17 @@ after(async () => {
   rmSync(top, { recursive: true, force: true });
 });
 
-const tool = join(import.meta.dirname, "../../commands/restore.ts");
+const tool = join(import.meta.dirname, "../../commands/cli.ts");
 const words = (...more: string[]) => [
-  ...["--disable-warning=ExperimentalWarning", tool, "--config-file", config, "--host", "master-1.example.com"],
+  ...[
+    "--disable-warning=ExperimentalWarning",
+    tool,
+    "restore",
+    "--config-file",
+    config,
+    "--host",
+    "master-1.example.com",
+  ],
   ...["--from", archive, ...more],
 ];
 const run = (...more: string[]) => {

@@ -63,7 +63,10 @@ it("the engine may not fetch it: refused before anything is registered", async (
       error.message,
       /^openshift-masters:loadBalancers\.f5 \(kind: command\) needs pulumi's plugin "command"/,
     );
-    assert.match(error.message, /plugin install resource command .*Nothing was touched\.$/);
+    assert.match(
+      error.message,
+      /plugin install resource command .*Nothing was touched\.\n\nMore under "The plugin" in \/.*\/docs\/load-balancers\.md$/,
+    );
     assert.doesNotMatch(error.message, /hunter2/);
     return true;
   });

@@ -1,5 +1,5 @@
 /**
- * tests/grid/faults.json: what `npm run test:all` did to retirements, and how each got over it. docs/limits.md sums it
+ * tests/grid/faults.json: what `npm run test:all` did to retirements, and how each got over it. docs/figures.md sums it
  * up.
  */
 import { z } from "zod";
@@ -47,7 +47,7 @@ export const readFaultRecord = (text: string): FaultRecord => faultRecord.parse(
 
 export const writeFaultRecord = (record: FaultRecord): string => `${JSON.stringify(record, null, 1)}\n`;
 
-/** The figures, as docs/limits.md has them. */
+/** The figures, as docs/figures.md has them. */
 export function faultSummary({ faults, runs, decommissions, acknowledged, lostWrites }: FaultRecord): string[] {
   const times = faults.flatMap(({ recovery }) => recovery ?? []);
   const number = (value: number): string => value.toLocaleString("en");

@@ -192,7 +192,7 @@ after(() => {
     faults: rows,
   };
   writeFileSync(recordFile, writeFaultRecord(record));
-  console.log(`for docs/limits.md: ${faultSummary(record).join("; ")}`);
+  console.log(`for docs/figures.md: ${faultSummary(record).join("; ")}`);
 });
 
 /** A lab that failed is left as it is, for whoever looks. */

@@ -129,7 +129,7 @@ export function backupTests(): void {
         .map((entry) => `${entry.sha256 ?? ""}  ${entry.path}`)
         .sort();
       const asked =
-        "cd / && find etc/origin etc/sysconfig etc/etcd etc/dnsmasq.d etc/dnsmasq.conf etc/cni etc/pki/ca-trust/source/anchors -type f -exec sha256sum {} +";
+        "cd / && find etc/origin etc/sysconfig etc/etcd etc/dnsmasq.d etc/dnsmasq.conf etc/cni etc/pki/ca-trust/source/anchors etc/systemd/system/origin-node.service etc/profile.d/etcdctl.sh -type f -exec sha256sum {} +";
       const counted = (await first.run(asked, quick)).stdout.trim().split("\n").sort();
       assert.deepEqual(hashes, counted);
     });

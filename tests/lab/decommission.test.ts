@@ -505,7 +505,7 @@ test("… and showed each step once, then what was done and what is left to a pe
     // with --all the earlier run took the backups
     ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
     / left to you +\/etc\/hosts:\d/,
-    / destroy \d+ credentials there that still open the cluster: `pulumi stack output report` has the commands$/,
+    / destroy \d+ credentials on the retired hosts? that still open the cluster: `pulumi stack output report --json` has the commands$/,
   ])
     assert.match(all, part);
 });

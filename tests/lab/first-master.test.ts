@@ -131,10 +131,11 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
     assert.deepEqual([...kinds].toSorted(), [...faultKinds].toSorted());
   });
 
-  test("a disk that is full while the first backup is written: nothing else is begun, and no half set is left under a final name", async () => {
+  test("a disk that is full while the first backup is written: nothing but backups is begun, and no half archive is left", async () => {
     const all = [oldFirst, ...stayingAfterFirst];
-    const sets = async () => Promise.all(all.map(async (host) => (await runScriptOn(host, "ls -A /backup/*/")).output));
-    const before = await sets();
+    const backupsOn = async (host: string): Promise<string[]> =>
+      (await runScriptOn(host, "ls -A /backup/*/")).output.split("\n");
+    const before = (await Promise.all(all.map(backupsOn))).flat();
     const ran = await stack.meeting(interruptions.full, () => stack.up());
     assert.notEqual(ran.code, 0);
     const [, full = ""] =
@@ -142,8 +143,14 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
         ran.output,
       ) ?? [];
     assert.ok(full !== "", ran.output.slice(-4000));
-    assert.equal((await sets())[all.indexOf(full)], before[all.indexOf(full)]);
-    assert.doesNotMatch(ran.output, /\[(EtcdSnapshot|CertificateAuthority)\] 1\//);
+    const after = await backupsOn(full);
+    for (const name of before.filter((old) => old.includes(full))) assert.ok(after.includes(name), `${name} is gone`);
+    // the fault strikes the master's archive alone: etcd's backups are taken beside it, and end whole
+    const here = readdirSync(join(stackFiles.archive, `${full}.example.com`));
+    for (const name of after.filter((found) => !before.includes(found)))
+      assert.ok(name.startsWith("etcd-") && here.includes(name), `${name} is left`);
+    const begun = [...ran.output.matchAll(/\[(\w+)\] \d+\/\d+ /g)].map(([, resource]) => resource);
+    assert.deepEqual(new Set(begun), new Set(["MasterBackup", "EtcdSnapshot"]));
   });
 
   test("up hands both authorities over before anything else changes, and no key shows anywhere", async () => {

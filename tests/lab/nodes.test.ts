@@ -64,7 +64,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
   const apis = await apiProcessesOn(threeMasters);
   const started = Date.now();
   const { requests } = await besideRouteClients(async () => {
-    const blocked = await stack.own("pulumi", "up", "--yes", "--skip-preview", "--stack", stack.name);
+    const blocked = await stack.own("up", "--yes", "--skip-preview", "--stack", stack.name);
     assert.notEqual(blocked.code, 0);
     assert.match(
       onOneLine(blocked),

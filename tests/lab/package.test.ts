@@ -1,9 +1,9 @@
 /**
- * The program as an administrator installs it, in an empty folder: from the tarball three commands lead to the first
- * preview, and a retirement is done with it; from git it takes over the stack of a checkout.
+ * The program as an administrator installs it, in an empty folder: from the tarball every command of the manual is typed
+ * as it stands there; from git it takes over the stack of a checkout.
  */
 import assert from "node:assert/strict";
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
@@ -17,51 +17,140 @@ import {
   makeProjectFolder,
   npmInstall,
   runInFolder,
+  runWithEnvironment,
   tarball,
+  tryCommand,
 } from "./installed.ts";
 import { TestStack, memberIdsOn, onlyWithAll } from "./stack.ts";
 
-test("from the tarball: installed, written by init, previewed; a master is retired with it", onlyWithAll, async () => {
+const readPage = (path: string): string => readFileSync(join(checkoutRoot, path), "utf8");
+
+/** A shell in that folder, in which pulumi takes "yes" for an answer. `values` stand for the manual's examples. */
+function shellIn(where: string) {
+  const filledIn = (command: string, values: Readonly<Record<string, string>>): string =>
+    Object.entries(values).reduce((text, [example, value]) => text.replace(example, value), command);
+  const environment = { PULUMI_SKIP_CONFIRMATIONS: "true" };
+  return {
+    typed: (command: string, values = {}): Promise<string> =>
+      runWithEnvironment(where, environment, "bash", "-c", filledIn(command, values)),
+    failed: async (command: string): Promise<string> => {
+      const { code, stdout, stderr } = await tryCommand(where, environment, "bash", "-c", command);
+      assert.notEqual(code, 0, stdout);
+      return stdout + stderr;
+    },
+  };
+}
+
+test("from the tarball: the manual's commands retire a master, and bring it back", onlyWithAll, async (story) => {
   await resetLab({ masters: 4 });
   const where = makeProjectFolder("new");
+  const { typed, failed } = shellIn(where);
+  const installed = join(where, "node_modules/openshift-masters");
+  const config = join(where, "Pulumi.prod.yaml");
+  const deleteLines = (text: string, masters: RegExp): void => writeFileSync(config, text.replace(masters, ""));
   writeFileSync(join(where, "hosts"), inventoryOfLab());
 
   await npmInstall(where, await tarball());
-  await runInFolder(where, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
-  const preview = await runInFolder(where, "npx", "openshift-masters", "preview");
-  assert.match(preview, /Adopt 4 masters: nothing is changed but the backups/);
+  await typed("npx openshift-masters init --inventory /etc/ansible/hosts", { "/etc/ansible/hosts": "hosts --yes" });
+  const whole = `${readFileSync(config, "utf8").replace(/(lb-\d\S+: \{.*) \}/g, "$1, drain: 2 }")}  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
+  writeFileSync(config, whole);
+  assert.match(await typed("npx openshift-masters up"), /Adopt 4 masters: nothing is changed but the backups/);
 
-  await runInFolder(where, "npx", "openshift-masters", "up", "--yes", "--skip-preview");
-  const config = join(where, "Pulumi.prod.yaml");
-  const before = readFileSync(config, "utf8");
-  writeFileSync(
-    config,
-    before.replace(/^ +master-3\.example\.com:.*\n/m, "").replace(/(lb-\d\S+: \{.*) \}/g, "$1, drain: 2 }"),
+  await story.test("can I do it tonight?", async () =>
+    assert.match(await typed("npx openshift-masters doctor"), /master-3 +yes/),
   );
-  const done = await runInFolder(where, "npx", "openshift-masters", "up", "--yes", "--skip-preview");
-  assert.match(done, /master-3\.example\.com is retired/);
-  assert.equal((await memberIdsOn("master-0")).length, 3);
-  assert.doesNotMatch(readFileSync(join(where, "hosts"), "utf8"), /master-3/);
-  assert.match(await runInFolder(where, "npx", "openshift-masters", "record"), /master-3\.example\.com .* done/);
 
-  // the manual's two lines for cron
-  const manual = readFileSync(join(checkoutRoot, "docs/install.md"), "utf8");
-  const [backup = "", drill = ""] = [...manual.matchAll(/^\d+ 2 .* && (.*)$/gm)].map(([, command]) => command);
-  await runInFolder(where, "sh", "-c", `${backup} && ${drill} --programs ${stackFiles.programs}`);
-  assert.match(readFileSync(join(where, "drill.html"), "utf8"), /boots: ready after/);
+  await story.test("it was refused, and the page that it names is there", async () => {
+    deleteLines(whole, /^ +master-[23]\.example\.com:.*\n/gm);
+    const refusal = await failed("npx openshift-masters preview");
+    assert.ok(refusal.includes(`More under "etcd" in ${installed}/docs/refusals.md\n`), refusal);
+    assert.match(readFileSync(join(installed, "docs/refusals.md"), "utf8"), /^## etcd$/m);
+    assert.ok((await typed("npx openshift-masters drill --help")).endsWith(` ${installed}/docs/drill.md\n`));
+    await typed(`test -x ${installed}/examples/f5.sh && test -x ${installed}/examples/aws.sh`);
+  });
 
-  // the masters as the manual's program sets them, instead of the configuration
-  writeFileSync(join(where, "index.js"), /```js\n(.*?)```/s.exec(manual)?.[1] ?? assert.fail("no program there"));
-  const { config: keys } = parse(readFileSync(config, "utf8")) as { config: Record<string, unknown> };
-  delete keys["openshift-masters:masters"];
-  writeFileSync(config, before.replace(/^config:.*/ms, stringify({ config: keys })));
-  await runInFolder(where, "npx", "openshift-masters", "up", "--yes", "--skip-preview");
-  assert.match(
-    await runInFolder(where, "npx", "openshift-masters", "stack"),
-    /pulumi:providers:pulumi-nodejs +settings/,
-  );
-  assert.match(await runInFolder(where, "npx", "openshift-masters", "lock", "show"), /master-2\.example\.com/);
-  assert.equal((await memberIdsOn("master-0")).length, 3);
+  await story.test("a plan is approved, done and proved", async () => {
+    deleteLines(whole, /^ +master-3\.example\.com:.*\n/m);
+    const preview = await typed("npx openshift-masters preview --diff", { "--diff": "--diff 2>&1" });
+    const plan = /\bplan ([\da-f-]{14})\b/.exec(preview)?.[1] ?? assert.fail(preview);
+    await typed("npx openshift-masters plan --html --output plan.html");
+    assert.ok(readFileSync(join(where, "plan.html"), "utf8").includes(`--approved ${plan}`));
+    const done = await typed("npx openshift-masters up --approved 7f3a-91c2-0b5d", { "7f3a-91c2-0b5d": plan });
+    assert.match(done, /master-3\.example\.com is retired/);
+    assert.equal((await memberIdsOn("master-0")).length, 3);
+    assert.doesNotMatch(readFileSync(join(where, "hosts"), "utf8"), /master-3/);
+
+    assert.match(await typed("npx openshift-masters stack history"), /retire master-3\.example\.com/);
+    const [, run = ""] =
+      /^(\S+) .*master-3\.example\.com .* done/m.exec(await typed("npx openshift-masters record")) ?? [];
+    assert.match(await typed("npx openshift-masters record <run> --journals", { "<run>": run }), /remove etcd member/);
+    await typed("npx openshift-masters record --html --output done.html");
+    assert.ok(readFileSync(join(where, "done.html"), "utf8").includes(plan));
+    assert.match(await typed("npx openshift-masters stack output --json"), /"retired"/);
+    assert.match(await typed("npx openshift-masters stack output report --json"), /admin\.kubeconfig/);
+  });
+
+  await story.test("I want it back", async () => {
+    writeFileSync(config, whole);
+    assert.match(await typed("npx openshift-masters up"), /Bring back master-3\.example\.com/);
+    assert.equal((await memberIdsOn("master-0")).length, 4);
+    assert.doesNotMatch(await typed("npx openshift-masters refresh"), /drift:/);
+  });
+
+  await story.test("backups are taken and booted, by hand and by cron", async () => {
+    await typed("npx openshift-masters backup");
+    const [, set = ""] = /The backup (\S+) boots: ready after/.exec(await typed("npx openshift-masters drill")) ?? [];
+    assert.equal(await typed("npx openshift-masters backup --quiet"), "");
+    await typed("npx openshift-masters drill --quiet --html --output drill.html");
+    assert.match(readFileSync(join(where, "drill.html"), "utf8"), /boots: ready after/);
+    assert.ok((await typed("npx openshift-masters drill <set>", { "<set>": set })).includes(`${set} boots`));
+  });
+
+  await story.test("locks that nobody holds", async () => {
+    await typed("npx openshift-masters cancel");
+    assert.match(await typed("npx openshift-masters lock show"), /master-2\.example\.com: free/);
+    assert.match(await typed("npx openshift-masters lock clear"), /master-2\.example\.com: free/);
+  });
+
+  await story.test("secrets are stored encrypted, and the plugin is installed from a file", async () => {
+    for (const command of [
+      "npx openshift-masters config set --secret --path ssh.sshPassphrase",
+      `npx openshift-masters config set --secret --path 'loadBalancers["f5"].environment.F5_PASSWORD'`,
+    ])
+      await typed(`echo LABCANARY | ${command}`);
+    const text = readFileSync(config, "utf8");
+    assert.match(text, /sshPassphrase:\s+\{? ?secure:/);
+    assert.match(text, /F5_PASSWORD:\s+\{? ?secure:/);
+    assert.doesNotMatch(text, /LABCANARY/);
+    writeFileSync(config, whole);
+    // an empty program stands in for the plugin, in a home of its own
+    const plugin = "npx openshift-masters plugin install resource command 1.2.1";
+    await typed(`touch pulumi-resource-command && tar -czf plugin.tar.gz pulumi-resource-command &&
+      PULUMI_HOME=$PWD/home ${plugin} --file plugin.tar.gz && test -e home/plugins/resource-command-v1.2.1/pulumi-resource-command`);
+  });
+
+  await story.test("the masters as the manual's program sets them, instead of the configuration", async () => {
+    const program = /```js\n(.*?)```/s.exec(readPage("docs/install.md"))?.[1] ?? assert.fail("no program there");
+    writeFileSync(join(where, "index.js"), program);
+    const { config: keys } = parse(whole) as { config: Record<string, unknown> };
+    delete keys["openshift-masters:masters"];
+    writeFileSync(config, whole.replace(/^config:.*/ms, stringify({ config: keys })));
+    await typed("npx openshift-masters up");
+    assert.match(await typed("npx openshift-masters stack"), /pulumi:providers:pulumi-nodejs +settings/);
+    assert.match(await typed("npx openshift-masters lock show"), /master-2\.example\.com/);
+    assert.equal((await memberIdsOn("master-0")).length, 3);
+  });
+
+  await story.test("the cluster is forgotten, and adopted by a new state", async () => {
+    await typed("npx openshift-masters destroy");
+    mkdirSync(join(where, "elsewhere"));
+    writeFileSync(join(where, "Pulumi.yaml"), projectText());
+    const login = { "/srv/state": join(where, "elsewhere") };
+    await typed("npx openshift-masters login 'file:///srv/state?metadata=skip'", login);
+    await typed("npx openshift-masters stack select --create prod");
+    assert.match(await typed("npx openshift-masters preview"), /Adopt 3 masters/);
+    await typed("npx openshift-masters logout");
+  });
 });
 
 test("from git: the stack of a checkout goes on, and there is a way back", onlyWithAll, async () => {
@@ -86,7 +175,7 @@ test("from git: the stack of a checkout goes on, and there is a way back", onlyW
   writeFileSync(join(where, "Pulumi.yaml"), projectText(`file://${join(stackFiles.state, "../state-moved")}`));
   writeFileSync(join(where, "index.js"), programText);
   copyFileSync(stack.config, join(where, "Pulumi.moved.yaml"));
-  const message = await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved");
+  const message = await shellIn(where).typed("npx openshift-masters migrate --stack prod", { prod: "moved" });
   const [, kept = ""] = /stack import --file (\S+)/.exec(message) ?? [];
   assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 19 unchanged/);
   assert.match(await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"), /nothing to do/);

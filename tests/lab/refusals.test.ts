@@ -151,16 +151,13 @@ test("told together: two masters fewer than three, a haproxy.cfg that haproxy do
   }
 });
 
-test("a declared master that is not one, adding and removing at once, another address", onlyWithAll, async () => {
+test("a declared master that is not one, another address", onlyWithAll, async () => {
   await withStackConfig(
-    (text) =>
-      text
-        .replace("192.168.55.13", "192.168.55.14")
-        .replace(/^ {4}master-2/m, "    master-9.example.com: { address: 192.168.55.24 }\n    master-2"),
+    (text) => text.replace("192.168.55.13", "192.168.55.14"),
     () =>
       refused(
-        /masters are added \(master-9\.example\.com\) and removed \(master-3\.example\.com\) in one change/,
         /the address of master-2\.example\.com changes from 192\.168\.55\.13 to 192\.168\.55\.14/,
+        /\nMore under "The list of masters" in \/\S+\/docs\/refusals\.md\n/,
       ),
   );
   await withStackConfig(

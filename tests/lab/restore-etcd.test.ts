@@ -81,7 +81,10 @@ function runBlockHere(block: DocumentBlock, more: Record<string, string> = {}): 
   const cwd = block.part === "tool" ? join(import.meta.dirname, "..", "..") : documentFolder;
   const started = Date.now();
   return new Promise((resolve) => {
-    const text = filledIn(block.text, { ...values, ...more });
+    const text = filledIn(block.text, { ...values, ...more }).replaceAll(
+      "npx openshift-masters restore",
+      "npm run -s restore --",
+    );
     const child = spawn("sh", ["-c", text], { cwd, stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
     for (const stream of [child.stdout, child.stderr])

@@ -131,9 +131,9 @@ export class TestStack {
     return this.#spawned("pulumi", words, seen);
   }
 
-  /** A command of ours, as `npm run` starts it. */
+  /** What follows `npx openshift-masters`: a command of ours, or one of pulumi. */
   own(command: string, ...words: readonly string[]): Promise<PulumiRun> {
-    const script = ["--disable-warning=ExperimentalWarning", join(root, "commands", `${command}.ts`)];
+    const script = ["--disable-warning=ExperimentalWarning", join(root, "commands", "cli.ts"), command];
     return this.#spawned(process.execPath, [...script, ...words, "--config-file", this.config]);
   }
 

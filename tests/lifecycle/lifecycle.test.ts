@@ -25,7 +25,7 @@ import {
   unreachable,
   withMasterConfig,
 } from "../change/world.ts";
-import { refusalsSaying } from "../preflight/judged.ts";
+import { manualEnd, refusalsSaying } from "../preflight/judged.ts";
 import { plainProvider } from "./plain-provider.ts";
 import { Learning, noConnections, silentRecord, toldRecord } from "./unrecorded.ts";
 
@@ -294,7 +294,7 @@ describe("check", () => {
     const { failures } = await checkInputs(playedProvider(hosts, { judge }), { masters: four }, { masters: three });
     assert.deepEqual(
       failures?.map(({ reason }) => reason),
-      ["refused, nothing was touched: 2 reasons, to be mended in this order\n  1. one\\x07\n  2. two"],
+      [`refused, nothing was touched: 2 reasons, to be mended in this order\n  1. one\\x07\n  2. two${manualEnd()}`],
     );
     assert.deepEqual(printedMessages, ["[FlannelNetwork] note: a note"]);
   });
@@ -331,7 +331,7 @@ describe("check", () => {
       { masters: four },
       { masters: three },
     );
-    assert.match(failures?.[0]?.reason ?? "", /: 2 reasons, .*\n {2}1\. lasting\n {2}2\. the API restarts$/);
+    assert.match(failures?.[0]?.reason ?? "", /: 2 reasons, .*\n {2}1\. lasting\n {2}2\. the API restarts\n\nMore /);
   });
   it("a plan that is refused is a failure, anything else is an error", async () => {
     const failing = (error: Error) =>
@@ -346,7 +346,7 @@ describe("check", () => {
       );
     assert.match(
       (await failing(new Refusal("change-refused", "line 3"))).failures?.[0]?.reason ?? "",
-      /^refused, nothing was touched: line 3$/,
+      /^refused, nothing was touched: line 3\n\nMore /,
     );
     assert.equal((await failure(failing(new TypeError("x")))).name, "TypeError");
   });
@@ -370,7 +370,7 @@ describe("check", () => {
       }
       assert.match(
         found[0]?.failures?.[0]?.reason ?? "",
-        /^refused, nothing was touched: .*\n {2}1\. the API restarts\n {2}2\. a server is DOWN$/,
+        /^refused, nothing was touched: .*\n {2}1\. the API restarts\n {2}2\. a server is DOWN\n\nMore /,
       );
       assert.deepEqual([hosts.asked.length, hosts.forgot, waited], [31, 30, 31]);
       assert.deepEqual(printedMessages, [
@@ -391,7 +391,10 @@ describe("check", () => {
       { masters: three },
     );
     assert.deepEqual(failures, [
-      { property: "", reason: "refused, nothing was touched: lb-0 could not be asked: refused" },
+      {
+        property: "",
+        reason: `refused, nothing was touched: lb-0 could not be asked: refused${manualEnd("Reaching the hosts")}`,
+      },
     ]);
   });
   for (const masters of ["master-0", undefined, null, [], ["10.0.0.1"], { [m0]: 1 }, { [m0]: null }])
@@ -762,7 +765,7 @@ describe("update", () => {
       return hosts.left.map(restart);
     };
     const { message, properties } = await failure(update(playedProvider(hosts, { plan }), olds, { masters: three }));
-    assert.equal(message, "the cluster could not be asked: refused");
+    assert.equal(message, `the cluster could not be asked: refused${manualEnd("Reaching the hosts")}`);
     assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
   });
 
@@ -900,7 +903,9 @@ describe("create", () => {
         refusals: refusalsSaying("it has a new name"),
       }));
       const { failures } = await checkInputs(provider, { masters: four }, { masters: three });
-      assert.deepEqual(failures, [{ property: "", reason: "refused, nothing was touched: it has a new name" }]);
+      assert.deepEqual(failures, [
+        { property: "", reason: `refused, nothing was touched: it has a new name${manualEnd()}` },
+      ]);
     });
   });
   it("a failed one leaves no resource: neither id nor properties", async () => {

@@ -6,8 +6,9 @@ import { type PlannedPart, neverAgain, outlineOf } from "../../providers/pages/o
 import { planPage } from "../../providers/pages/plan-page.ts";
 import { refusalPage } from "../../providers/pages/refusal-page.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
 import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreachable } from "../change/world.ts";
-import { provedRefusals, refusalsSaying } from "../preflight/judged.ts";
+import { manualEnd, provedRefusals, refusalsSaying } from "../preflight/judged.ts";
 import { planOf } from "./plan.ts";
 
 const m3 = master(3);
@@ -135,21 +136,30 @@ describe("a refusal", () => {
   it("of one reason is a sentence", () =>
     assert.equal(
       refusalPage(refusalsSaying("m-1 is down: start it")),
-      "refused, nothing was touched: m-1 is down: start it",
+      `refused, nothing was touched: m-1 is down: start it${manualEnd()}`,
     ));
   it("of several has them in their order, and not hundreds", () => {
     const page = refusalPage(refusalsSaying(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
     assert.match(page, /^refused, nothing was touched: 100 reasons, to be mended in this order\n {2}1\. reason 0\n/);
-    assert.match(page, /\n {2}12\. reason 11\n {2}… and 88 more reasons$/);
+    assert.match(page, /\n {2}12\. reason 11\n {2}… and 88 more reasons\n\nMore in \S+$/);
   });
-  it("ends with the line that accepts its risks, beside those that are accepted", () => {
+  it("has the line that accepts its risks, beside those that are accepted", () => {
     const { world, change } = removalPlanOf(3, [2], ["even-members", "local-data:m-9"]);
     const { refusals } = judgeChange(world, change, mastersOf(3));
     assert.equal(refusals.length, 1);
     assert.match(
       refusalPage(provedRefusals(refusals), change.settings.acknowledge),
-      /this risk, make this the only `acknowledge` line of Pulumi\.<stack>\.yaml \(docs\/risks\.md\):\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]$/,
+      /this risk, make this the only `acknowledge` line of Pulumi\.<stack>\.yaml \(docs\/risks\.md\):\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nMore under "etcd" in \S+$/,
     );
+  });
+  it("for too few masters offers the way back before the risk", () => {
+    const { world, change } = removalPlanOf(3, [2]);
+    const page = refusalPage(provedRefusals(judgeChange(world, change, mastersOf(3)).refusals));
+    assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
+  });
+  it("ends with each place of the manual that explains a reason, once", () => {
+    const reasons = (["quorum-lost", "no-room", "member-ill"] as const).map((code) => new Refusal(code, "so"));
+    assert.equal(refusalPage(reasons).split("3. so")[1], manualEnd("etcd") + manualEnd("Backups and room").slice(1));
   });
   it("says what it means to give up a host that may be alive, and offers nothing that belongs to another way out", () => {
     const { world, change } = removalPlanOf(4, [3]);
@@ -158,7 +168,7 @@ describe("a refusal", () => {
       refusalPage(provedRefusals(judgeChange(unreachable(world, name), change, before).refusals));
     assert.match(
       page("master-3.example.com"),
-      /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]$/s,
+      /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]\n\nMore /s,
     );
     assert.doesNotMatch(page("master-1.example.com"), /openshift-masters:acknowledge/);
   });
@@ -220,8 +230,9 @@ it("the end of a run: nothing that is left to a person is cut off", () => {
                   /etc/hosts:7 on master-0.example.com,
                     master-1.example.com: delete the line, or the name on
                     it
-                  and 2 more: \`pulumi stack output report\`
-                  destroy 2 credentials there that still open the
-                    cluster: \`pulumi stack output report\` has the commands`,
+                  and 2 more: \`pulumi stack output report --json\`
+                  destroy 2 credentials on the retired host that still
+                    open the cluster: \`pulumi stack output report --json\`
+                    has the commands`,
   );
 });

@@ -3,6 +3,7 @@
  * risks say what the texts do.
  */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import type { Judgement } from "../../providers/change/judgement.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { Refusal, missingRisks, refusalTexts } from "../../providers/text/refusal.ts";
@@ -57,3 +58,7 @@ export const judgeInTexts = (...asked: Parameters<typeof judgeChange>): Judgemen
 /** Any refusals with these texts. */
 export const refusalsSaying = (...texts: readonly string[]): Refusal[] =>
   texts.map((text) => new Refusal("change-refused", text, { about: text }));
+
+/** What follows the reasons of a refusal that this section of the manual explains. */
+export const manualEnd = (section?: string): string =>
+  `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/refusals.md")}`;

@@ -36,6 +36,7 @@ import {
   settingsWith,
 } from "../change/world.ts";
 import { plainProvider } from "../lifecycle/plain-provider.ts";
+import { manualEnd } from "./judged.ts";
 
 const stackFolder = mkdtempSync(join(tmpdir(), "undeclared-"));
 after(() => rmSync(stackFolder, { recursive: true }));
@@ -163,7 +164,7 @@ describe("the first preview", () => {
     const { inputs, failures } = await checkedBy({});
     assert.deepEqual(
       failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
-      [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared`],
+      [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualEnd("The list of masters")}`],
     );
     assert.deepEqual([inputs["retired"], cluster.session.learnt.departures?.leaves], [undefined, {}]);
   });

@@ -144,8 +144,8 @@ describe("an answer that is not to be trusted", () => {
   });
 });
 
-describe("docs/retired-host.md", () => {
-  const page = readFileSync(join(import.meta.dirname, "../../docs/retired-host.md"), "utf8");
+describe("docs/rotate.md", () => {
+  const page = readFileSync(join(import.meta.dirname, "../../docs/rotate.md"), "utf8");
   const named = credentialTable("<host>", "<backup.directory>").flatMap(({ files = [], folders = [] }) => [
     ...files,
     ...folders,
@@ -154,7 +154,7 @@ describe("docs/retired-host.md", () => {
     for (const path of named) assert.ok(page.includes(`\`${path}\``), path);
   });
   it("and no other path as a credential", () => {
-    const section = /^## What is on it$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
+    const section = /^## What is on the host\?$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
     const documented = [...section.matchAll(/`(\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
     assert.deepEqual(
       documented.filter((path) => !named.includes(path ?? "")),
@@ -163,7 +163,7 @@ describe("docs/retired-host.md", () => {
   });
   it("has a section for every rotation, with its playbooks", () => {
     for (const [title, how] of Object.entries(rotationAdvice)) {
-      const section = new RegExp(`^### ${title}$(.*?)(?=^##)`, "ms").exec(page)?.[1];
+      const section = new RegExp(`^### ${title}$(.*?)(?=^##|(?!.))`, "ms").exec(page)?.[1];
       assert.ok(section !== undefined, `no section "${title}"`);
       for (const [playbook] of how.matchAll(/playbooks\/[\w/-]+\.yml/g))
         assert.ok(section.includes(playbook), `${title}: ${playbook}`);

@@ -115,6 +115,6 @@ function namedAgainText(undeclared: UndeclaredHost, name: string, { retired = {}
   return (
     `${host} left, and is in ${sightingsInWords(undeclared.sightings)} again; nothing is done about that. If it was set up anew as a master, declare it. If the old machine was switched on, its API acts on what it ` +
     `was configured for: there move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, wait until their ports are closed, and \`systemctl disable --now\` ` +
-    `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/retired-host.md#when-it-comes-back)`
+    `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/retired-host.md#may-i-switch-it-on)`
   );
 }

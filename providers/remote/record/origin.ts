@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
-import { codeFolder, isCheckout } from "../../text/own-command.ts";
+import { programRoot } from "../../text/own-command.ts";
 import type { RunBegins } from "./entries.ts";
 
 export type RunOrigin = Pick<RunBegins, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan">;
@@ -29,9 +29,6 @@ export function runOrigin(env: Readonly<Record<string, string | undefined>> = pr
   };
 }
 
-/** The root of the checkout, or of the installed package, whose compiled files lie a folder deeper. */
-const ownFolder = join(codeFolder, isCheckout ? "." : "..");
-
 /** The stacks' configuration does not count as a change of the program: every run has one there. */
 const programFiles = [".", ":(exclude,glob)Pulumi.*.yaml"];
 
@@ -39,7 +36,7 @@ const programFiles = [".", ":(exclude,glob)Pulumi.*.yaml"];
  * The git commit, with `+changes` where the program's files differ from it; the version where there is no work tree of
  * its own, or git fails.
  */
-export async function programVersion(folder: string = ownFolder): Promise<string> {
+export async function programVersion(folder: string = programRoot): Promise<string> {
   const [top, commit] = (await git(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
   if (top !== "" || commit === undefined || commit === "") return versionOf(folder);
   const changed = await git(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programFiles]);

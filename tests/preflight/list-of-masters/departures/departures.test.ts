@@ -142,7 +142,7 @@ describe("a master that left is not struck again, whatever stands there now", ()
     for (const acknowledge of [[], [`machine-changed:${m3}`, `member-changed:${m3}`, `host-gone:${m3}`]])
       assert.match(
         toldRefusals(await stack.up(configuredMasters(3, { acknowledge }))),
-        /^refused, nothing was touched: master-3\S+ \(192\.168\.55\.63\) left, and is a master of the cluster again, in etcd.*: declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.63 \}` below openshift-masters:masters$/,
+        /^refused, nothing was touched: master-3\S+ \(192\.168\.55\.63\) left, and is a master of the cluster again, in etcd.*: declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.63 \}` below openshift-masters:masters\n\nMore under /,
       );
     quiet(await stack.up(configuredMasters(4)));
     await retireFourth();
@@ -163,7 +163,7 @@ describe("a line that goes is not always a master that leaves", () => {
     const others = configuredMasters(3).masters;
     assert.match(
       toldRefusals(await stack.up(configuredMasters(4, { masters: { ...others, "master-3": at3 } }))),
-      /: master-3 is master-3\.example\.com under a new name: .*: put `master-3\.example\.com: \{ address: 192\.168\.55\.63 \}` back .* in place of master-3$/,
+      /: master-3 is master-3\.example\.com under a new name: .*: put `master-3\.example\.com: \{ address: 192\.168\.55\.63 \}` back .* in place of master-3\n\nMore under /,
     );
   });
   for (const role of ["nodes", "loadBalancers", "etcd"] as const)

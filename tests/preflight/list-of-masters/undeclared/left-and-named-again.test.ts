@@ -44,7 +44,7 @@ describe("a master that left, and is named again", () => {
     assert.deepEqual(refusals, []);
     assert.match(
       notes.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) left, and is in the Nodes, the kubernetes service again; .*move apiserver\.yaml, .*`systemctl disable --now` origin-node or .*`oc delete node master-3\.example\.com` \(docs\/retired-host\.md#when-it-comes-back\)$/,
+      /^master-3\S+ \(192\.168\.55\.21\) left, and is in the Nodes, the kubernetes service again; .*move apiserver\.yaml, .*`systemctl disable --now` origin-node or .*`oc delete node master-3\.example\.com` \(docs\/retired-host\.md#may-i-switch-it-on\)$/,
     );
   });
 

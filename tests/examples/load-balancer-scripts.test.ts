@@ -1,11 +1,11 @@
 /**
- * The scripts of docs/load-balancers.md, as they stand there, run as the plugin would run them. Neither a BIG-IP nor
+ * The scripts of examples/, run as the plugin would run them. Neither a BIG-IP nor
  * AWS can be had here: a small HTTPS server and a script in the place of `aws` stand in for them, as far as the
  * vendors' documentation says what they answer.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
@@ -22,9 +22,7 @@ after(() => rmSync(folder, { recursive: true }));
 
 before(() => {
   mkdirSync(bin);
-  const document = readFileSync(join(import.meta.dirname, "../../docs/load-balancers.md"), "utf8");
-  for (const [, name = "", text = ""] of document.matchAll(/^```bash file=(\S+)\n([\s\S]*?)^```$/gm))
-    writeFileSync(at(name), text, { mode: 0o755 });
+  cpSync(join(import.meta.dirname, "../../examples"), folder, { recursive: true });
   // every program that gets arguments writes them down: that is what a process list would show
   for (const program of ["curl", "jq", "grep", "sed", "awk", "paste"])
     writeFileSync(

@@ -1,0 +1,254 @@
+/** What `--help` says of each command, and the place in the manual at the end of a command's refusal. */
+import { type ManualPlace, manualLine } from "../providers/text/manual.ts";
+import { ownCommand } from "../providers/text/own-command.ts";
+import { Refusal, manualLineOf } from "../providers/text/refusal.ts";
+
+interface CommandHelp {
+  readonly what: string;
+  /** What follows the command's name. */
+  readonly usage: string;
+  /** Options and exit status. */
+  readonly details?: string;
+  /** What follows the command's name. */
+  readonly example: string;
+  readonly manual: ManualPlace;
+}
+
+const whichStack = "[--stack <name> | --config-file <path>]";
+
+/** The commands of pulumi that the manual relies on. */
+export const helpOfPulumi = {
+  preview: {
+    what: "what a change of the configuration would do on every host",
+    usage: "[--diff]",
+    details: "  --diff  every file, command and note too",
+    example: "--diff",
+    manual: { page: "docs/steps.md" },
+  },
+  up: {
+    what: "do it; after any interruption, go on with it",
+    usage: "[--approved <plan>] [--diff] [--yes]\n    [-m <message>]",
+    details: `  --approved  only the plan of this name, or of this file of \`plan --json\`
+  --diff      every file and command, and a line for each step
+  --yes       do not ask first
+  -m          the message for \`stack history\`, in place of what was done
+The stack's outputs stay off the screen without --suppress-outputs=false.`,
+    example: "--approved 7f3a-91c2-0b5d",
+    manual: { page: "docs/steps.md" },
+  },
+  refresh: {
+    what: "compare the state with the hosts, and change nothing there",
+    usage: "[--yes]",
+    details: "--run-program is added, so that today's log-in is used, not that of the last up.",
+    example: "--yes",
+    manual: { page: "docs/steps.md", section: "What does up repair by itself?" },
+  },
+  cancel: {
+    what: "free the state's lock after pulumi was killed",
+    usage: "[--yes]",
+    example: "--yes",
+    manual: { page: "docs/resume.md", section: "Pulumi was killed" },
+  },
+  "stack history": {
+    what: "who did what, and when",
+    usage: "[--json]",
+    details: `Each up has a message: "adopt …", "retire …", "bring back …", or else "keep the
+masters as they are". A bare pulumi takes the subject of the last git commit.`,
+    example: "--stack prod",
+    manual: { page: "docs/team.md", section: "Who did what?" },
+  },
+  "stack output": {
+    what: "cluster, backups and retired hosts, as of the last up",
+    usage: "[<output>] [--json]",
+    details: `  masters                 sorted names
+  etcd                    members, ids, peer URLs, leader, how many may fail
+  loadBalancers           the servers of each backend
+  backups, snapshot       where they are, with hash, size and time
+  snapshot.rehearsal      the restore on trial; snapshot.drill: the drill
+  endpoints               addresses of the kubernetes service
+  inventory               its masters, nodes and hosts of etcd
+  certificateAuthorities  who holds them
+  retired                 for each retired host its steps, and their times
+  report                  what still names it, and the credentials on it`,
+    example: "report",
+    manual: { page: "docs/steps.md", section: "What is there afterwards?" },
+  },
+  destroy: {
+    what: "forget the cluster; no host is touched",
+    usage: "[--yes]",
+    example: "--stack prod",
+    manual: { page: "docs/install.md", section: "How do I update or remove it?" },
+  },
+} as const satisfies Record<string, CommandHelp>;
+
+const helpOfOwn = {
+  init: {
+    what: "write a project for the cluster of an Ansible inventory",
+    usage: "[--inventory <file or folder>]\n    [--stack <name>] [--user <name>] [--key <private key>] [--yes]",
+    details: `  --inventory    by default the one that Ansible takes
+  --stack        by default prod
+  --user, --key  another log-in than Ansible's
+  --yes          confirm the fingerprints that are shown
+It writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore; known_hosts
+where ssh lacks host keys; and state/ unless you are logged in to a backend.
+The log-in comes from the inventory, host_vars and group_vars, then ansible.cfg;
+one bastion from ProxyJump, -J or ProxyCommand ssh -W in Ansible's arguments for
+ssh; ssh.config is set where the log-in needs ~/.ssh/config or the file of -F.
+A host's address is that in the kubernetes service, else openshift_ip, else its
+Node's, else the one nearest to the masters.`,
+    example: "--inventory /etc/ansible/hosts",
+    manual: { page: "docs/install.md", section: "What does init write?" },
+  },
+  migrate: {
+    what: "let the stack of a checkout go on from this package",
+    usage: "[--stack <name>]",
+    example: "--stack prod",
+    manual: { page: "docs/install.md", section: "How do I update or remove it?" },
+  },
+  doctor: {
+    what: "could a master be retired now? looks, and touches nothing",
+    usage: `[--html | --json] [--output <file>]\n    ${whichStack}`,
+    details: `Exit status: 0 when every master could be retired, at most with a risk to
+accept; 1 when something has to be mended first, or nothing could be asked.`,
+    example: "--html --output doctor.html",
+    manual: { page: "docs/approval.md" },
+  },
+  plan: {
+    what: "the preview as a document, to be approved",
+    usage: "[--html | --markdown | --json | --schema]\n    [--output <file>] [--stack <name>] [--config-file <file>]",
+    details: `  --html      one file that loads nothing; on paper every fold is open
+  --markdown  for a ticket; the default
+  --json      for programs: goingBack says how the change is undone,
+              restoreFrom which part removes a member of etcd, and
+              cluster.mastersReturn who returns
+  --schema    all that the JSON holds`,
+    example: "--html --output plan.html",
+    manual: { page: "docs/approval.md", section: "What does the change board approve?" },
+  },
+  record: {
+    what: "the runs that changed something, and their steps",
+    usage: `[<run>] [--journals] [--commands] [--all]
+    [--html [--output <file>]]
+    [--archive <folder> | --stack <name> | --config-file <path>]`,
+    details: `  <run>       that run, step by step
+  --commands  with the commands themselves
+  --journals  compared with the hosts' journals; read from them, or from
+              rsyslog's files, when the transcript is lost
+  --all       more than the newest 50 runs, or the first 2,000 lines of one
+  --html      that run as evidence, or the newest that was no mere backup
+  --archive   the folder of the transcript, in place of the stack's
+A run ended as done (nothing failed), failed, interrupted, or "pulumi is gone".
+Exit status: 1 when a line of the record was altered.`,
+    example: "--html --output done.html",
+    manual: { page: "docs/team.md", section: "Who did what?" },
+  },
+  backup: {
+    what: "take a fresh set of backups, and change nothing else",
+    usage: `[--quiet]\n    ${whichStack}`,
+    details: `  --quiet  print only what went wrong
+Exit status: 0 when every declared master and etcd are backed up; 1 when
+anything is missing: what could be taken, was.`,
+    example: "--quiet",
+    manual: { page: "docs/backups.md" },
+  },
+  drill: {
+    what: "boot the newest set of backups on this machine, closed off",
+    usage: `[<set>] [--master <name>] [--identity <file>]
+    [--programs <folder>] [--html | --json] [--output <file>] [--quiet]
+    ${whichStack}`,
+    details: `  <set>       its name, its run or one of its files; by default the newest that
+              has a snapshot, a master's archive and a member's /etc/etcd
+  --master    whose API starts; by default the snapshot's host, else the first
+  --identity  the secret key of an encrypted set; by default backup.identity
+  --programs  a folder with oc, openshift, etcd and etcdctl; by default
+              backup.programs. Programs that they start go into its libexec/,
+              and is found in /programs/libexec
+  --quiet     print only a failure
+Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
+    example: "--html --output drill.html",
+    manual: { page: "docs/drill.md" },
+  },
+  restore: {
+    what: "put a master's files back from a backup",
+    usage: `--host <host> --from <archive>
+    [--files <absolute name>…] [--list] [--yes] [--skip-links] [--other-machine]
+    [--address <address>] [--sha256 <hash>]
+    ${whichStack}`,
+    details: `  --files          only these files and folders
+  --list           show what differs, and write nothing
+  --yes            do not ask first
+  --skip-links     leave links out, instead of refusing them
+  --other-machine  the host is the replacement of the one that was backed up
+  --address        of a host that is no longer in the configuration
+  --sha256         of an archive without its manifest`,
+    example: "--host master-1.example.com --from master-1.tar.gz --skip-links --list",
+    manual: { page: "docs/restore.md", section: "A master's files" },
+  },
+  lock: {
+    what: "show who works on the masters, or clear what a dead run left",
+    usage: `show | clear\n    ${whichStack}`,
+    details: `  show   for each master: free, or the run, user, machine, process, connection
+  clear  end a holder whose owner is proved to be gone: the other end has closed
+         the connection; or, asked on the owner's machine, its process is not
+         there any more, or the machine was started since`,
+    example: "show",
+    manual: { page: "docs/team.md", section: "Who holds the lock?" },
+  },
+} as const satisfies Record<string, CommandHelp>;
+
+export type OwnCommandName = keyof typeof helpOfOwn;
+export type CommandName = OwnCommandName | keyof typeof helpOfPulumi;
+export const helpByName: Readonly<Record<CommandName, CommandHelp>> = { ...helpOfPulumi, ...helpOfOwn };
+
+export const isOwnCommand = (name: string): name is OwnCommandName => Object.hasOwn(helpOfOwn, name);
+
+/** As it is typed here. A checkout has no script for the two commands that set up an installed package. */
+function commandAsTyped(name: CommandName, words: string): string {
+  if (name === "init" || name === "migrate") return `npx openshift-masters ${name} ${words}`;
+  return isOwnCommand(name) ? ownCommand(name, words) : ownCommand("pulumi", name, words);
+}
+
+export const usageOf = (name: CommandName): string => `usage: ${commandAsTyped(name, helpByName[name].usage)}`;
+
+export function helpOf(name: CommandName): string {
+  const { what, details, example, manual } = helpByName[name];
+  const parts = [
+    `${name}: ${what}`,
+    usageOf(name),
+    details,
+    `example: ${commandAsTyped(name, example)}`,
+    manualLine(manual),
+  ];
+  return `${parts.filter((part) => part !== undefined).join("\n\n")}\n`;
+}
+
+export const generalHelp = (): string =>
+  `Retire an OpenShift Container Platform 3.11 master by deleting one line of
+configuration.
+
+usage: npx openshift-masters <command> [options]
+
+${Object.entries(helpByName)
+  .map(([name, { what }]) => `  ${name.padEnd(15)}${what}`)
+  .join("\n")}
+
+Every other command is pulumi's. \`<command> --help\` tells its options.
+For bash: source <(npx openshift-masters completion)
+Exit status: 0 when it is done, 1 when it was refused or has failed;
+pulumi's own otherwise.
+
+example: npx openshift-masters preview
+
+${manualLine({ page: "README.md" })}
+`;
+
+/** Runs a command; its refusal ends with the place in the manual, which for a wrong use is the command's own page. */
+export async function withManualLine(name: CommandName, run: () => Promise<number>): Promise<number> {
+  try {
+    return await run();
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    const line = error.code === "usage" ? manualLine(helpByName[name].manual) : manualLineOf(error);
+    throw new Refusal(error.code, `${error.message}\n\n${line}`, { cause: error });
+  }
+}

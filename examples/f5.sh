@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# f5.sh set|verify: the pool of a BIG-IP holds exactly the servers of OPENSHIFT_MASTERS_POOL.
+set -euo pipefail
+export LC_ALL=C
+
+fail() { echo "$0: $*" >&2 && exit 1; }
+url=${F5_URL:?} partition=${F5_PARTITION:-Common} name=${F5_POOL:?}
+: "${F5_USER:?}" "${F5_PASSWORD:?}"
+pool=/mgmt/tm/ltm/pool/~$partition~$name
+
+wanted=$(jq -r '.servers[]' <<<"${OPENSHIFT_MASTERS_POOL:?}" | sort -u)
+[ -n "$wanted" ] || fail "refusing to empty the pool $name"
+! grep -Evq '^[0-9.]+:[0-9]+$' <<<"$wanted" || fail "this script knows IPv4 addresses only: $wanted"
+
+# The login goes to curl through its standard input, never as an argument; -q: no ~/.curlrc weakens anything.
+api() { # method path [body]
+  local login="$F5_USER:$F5_PASSWORD"
+  login=${login//'\'/'\\'}
+  login=${login//'"'/'\"'}
+  printf 'user = "%s"\n' "$login" |
+    curl -q --config - --silent --show-error --fail --max-time 30 ${F5_CACERT:+--cacert "$F5_CACERT"} \
+      --header 'Content-Type: application/json' --request "$1" ${3:+--data "$3"} "$url$2"
+}
+
+# One line for each member: its address:port, its state, its name in a path.
+members() {
+  api GET "$pool/members" |
+    jq -r '.items[]? | "\(.address):\(.fullPath | split(":")[-1]) \(.state) \(.fullPath | gsub("/"; "~"))"' | sort
+}
+
+set_members() {
+  local before server path body
+  before=$(members)
+  for server in $(comm -23 <(echo "$wanted") <(cut -d ' ' -f 1 <<<"$before")); do
+    body=$(jq -nc --arg server "$server" --arg partition "$partition" \
+      '{ name: $server, address: ($server | split(":")[0]), partition: $partition }')
+    api POST "$pool/members" "$body" >/dev/null
+  done
+  while read -r server _ path; do
+    if [ -z "$server" ] || grep -qxF "$server" <<<"$wanted"; then continue; fi
+    api PATCH "$pool/members/$path" '{"session":"user-disabled"}' >/dev/null
+    sleep "${F5_DRAIN:-10}"
+    api DELETE "$pool/members/$path" >/dev/null
+  done <<<"$before"
+  api POST /mgmt/tm/sys/config '{"command":"save"}' >/dev/null
+}
+
+verify_members() {
+  local end=$((SECONDS + ${F5_WAIT:-60})) seen
+  while true; do
+    seen=$(members | cut -d ' ' -f 1,2)
+    [ "$seen" != "$(sed 's/$/ up/' <<<"$wanted")" ] || return 0
+    [ "$SECONDS" -lt "$end" ] || fail "the pool $name should hold"$'\n'"$wanted"$'\n'"all of them up, and holds"$'\n'"$seen"
+    sleep 2
+  done
+}
+
+case ${1:-} in
+  set) set_members ;;
+  verify) verify_members ;;
+  *) fail "usage: $0 set|verify" ;;
+esac

@@ -1,8 +1,11 @@
 /** When is the lab as it should be? Asked of the hosts themselves, never waited for by the clock. */
 import { spawn } from "node:child_process";
+import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Failed } from "../tools/needs.ts";
-import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
+import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName } from "./cluster.ts";
+import { runInHost } from "./hosts.ts";
 import { kubernetesFolder } from "./kubernetes.ts";
 import { type Shape, labApiPort } from "./shapes.ts";
 
@@ -78,18 +81,33 @@ export async function lookAtLab(hosts: LabHosts, shape: readonly Shape[]): Promi
 export const isHealthy = (h: LabHealth): boolean =>
   [h.apis, h.endpoints].every((n) => n === h.masters) && h.etcds === h.members && h.balancers === 2;
 
+/** Of one master: the kubelet names a container's log by how often it has started it again. */
+const apiReportScript = `cd /var/log/pods/*master-api*/api
+  last=$(ls | grep -E '^[0-9]+[.]log$' | sort -n | tail -n 1)
+  echo "API's restarts: \${last%.log}; its last line: $(tail -n 1 "$last" | cut -d' ' -f4- | cut -c1-200)"`;
+
+/** What tells a busy machine from a broken lab, when the hosts are gone and only this text is left. */
+async function apiReports(hosts: LabHosts): Promise<string[]> {
+  const report = async (master: string): Promise<string> =>
+    `${master}: ${(await runInHost(master, apiReportScript).catch(() => "its API has no log")).trim()}`;
+  return Promise.all(Object.keys(hosts).filter(isMasterName).map(report));
+}
+
 /**
- * Polls until every member, API, address and load balancer is there; throws what was missing after `deadline` seconds.
+ * Polls until every member, API, address and load balancer is there.
+ * @param deadline seconds; no longer than the liveness probes of `hosts.sh` let a pod start
+ * @throws Failed with what was missing by then
  */
-export async function waitHealthy(hosts: LabHosts, shape: readonly Shape[] = [], deadline = 240): Promise<void> {
+export async function waitHealthy(hosts: LabHosts, shape: readonly Shape[] = [], deadline = 600): Promise<void> {
   const end = Date.now() + deadline * 1000;
   for (;;) {
     const seen = await lookAtLab(hosts, shape);
     if (isHealthy(seen)) return;
-    if (Date.now() > end)
-      throw new Failed(
-        `The lab is not healthy after ${deadline} s: ${JSON.stringify(seen)} on ${Object.keys(hosts).map(qualifiedName).join(", ")}.`,
-      );
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    if (Date.now() > end) {
+      const load = `load ${loadavg()[0]?.toFixed(1)} on ${availableParallelism()} processors`;
+      const missing = `The lab is not healthy after ${deadline} s: ${JSON.stringify(seen)}; ${load}.`;
+      throw new Failed([missing, ...(await apiReports(hosts))].join("\n"));
+    }
+    await sleep(1000);
   }
 }

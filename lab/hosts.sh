@@ -447,7 +447,7 @@ X
         path: healthz
       initialDelaySeconds: 45
       timeoutSeconds: 10
-      failureThreshold: 12 # 3.11 has the default of 3; two shared cores need more
+      failureThreshold: 60 # 3.11 has the default of 3; on a busy machine, one that is killed while it starts only starts again
     readinessProbe:
       httpGet:
         scheme: HTTPS
@@ -468,7 +468,7 @@ X
         scheme: HTTPS
         port: 8444
         path: healthz
-      failureThreshold: 12 # as above
+      failureThreshold: 60 # as above
 X
     mounts master-config=/etc/origin/master/ master-cloud-provider=/etc/origin/cloudprovider/ signature-import=/etc/containers/registries.d/ \
       kubelet-plugins=/usr/libexec/kubernetes/kubelet-plugins master-pki=/etc/pki host-localtime=/etc/localtime

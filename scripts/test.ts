@@ -75,13 +75,14 @@ await main(async () => {
   // the lab of the main job
   await buildLab("3.2.32", (etcd) => prepareLab({ masters: 5, etcd }));
   try {
-    // some of them wait for deadlines: one more than there are processors
-    const local = await testsPass("pure and local tests", testsIn(), availableParallelism() + 1);
-    // the stories of the lab leave room for what only computes
-    const [checked, onLab] = await Promise.all([
+    // The checks give way to these tests by `nice`. They would not to the lab, whose hosts are in other control groups
+    // and need every processor to start.
+    const [checked, local] = await Promise.all([
       runChecks(),
-      testsPass("tests on the lab", all ? testsIn("lab") : mainStories, 1, 45),
+      // some of them wait for deadlines: one more than there are processors
+      testsPass("pure and local tests", testsIn(), availableParallelism() + 1),
     ]);
+    const onLab = await testsPass("tests on the lab", all ? testsIn("lab") : mainStories, 1, 45);
     const grid = !all || (await testsPass("the grid of faults", testsIn("grid"), 1, 180));
     return checked && local && onLab && grid ? 0 : 1;
   } finally {

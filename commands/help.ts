@@ -162,7 +162,7 @@ anything is missing: what could be taken, was.`,
   --identity  the secret key of an encrypted set; by default backup.identity
   --programs  a folder with oc, openshift, etcd and etcdctl; by default
               backup.programs. Programs that they start go into its libexec/,
-              and is found in /programs/libexec
+              and are found in /programs/libexec
   --quiet     print only a failure
 Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
     example: "--html --output drill.html",

@@ -1,8 +1,6 @@
 #!/usr/bin/env node
 /** `openshift-masters <command>` in the folder of a project: its own commands, and those of pulumi for all else. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { programRoot } from "../providers/text/own-command.ts";
+import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/say.ts";
 import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withManualLine } from "./help.ts";
 import { wantsHelp } from "./pulumi-words.ts";
@@ -28,10 +26,7 @@ function completion(): string {
   return `complete -W "${[...new Set(verbs), "config", "completion", "help", "version"].join(" ")}" openshift-masters\n`;
 }
 
-function version(): string {
-  const text = readFileSync(join(programRoot, "package.json"), "utf8");
-  return `openshift-masters ${(JSON.parse(text) as { version: string }).version}\n`;
-}
+const version = (): string => `openshift-masters ${packageVersion()}\n`;
 
 const texts: Readonly<Record<string, () => string>> = {
   "": generalHelp,

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildLab } from "../lab/build.ts";
 import { removeLab } from "../lab/lab.ts";
+import { packageVersion } from "../providers/remote/record/origin.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { runCommand } from "../tools/needs.ts";
 import { main, withProgress } from "../tools/say.ts";
@@ -11,7 +12,7 @@ const root = join(import.meta.dirname, "..");
 const git = (...words: readonly string[]): Promise<string> => runCommand("git", ["-C", root, ...words]);
 
 await main(async () => {
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string };
+  const version = packageVersion(root);
   const tag = `v${version}`;
   if ((await git("status", "--porcelain")) !== "")
     throw new Refusal("release", "commit or put away what has changed first");

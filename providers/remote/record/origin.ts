@@ -43,10 +43,13 @@ export async function programVersion(folder: string = programRoot): Promise<stri
   return `${commit}${changed === undefined ? ", perhaps with changes" : changed === "" ? "" : "+changes"}`;
 }
 
+/** As package.json has it. @throws when that cannot be read */
+export const packageVersion = (folder: string = programRoot): string =>
+  (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
+
 function versionOf(folder: string): string {
   try {
-    const { version } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version?: unknown };
-    return `version ${String(version)}`;
+    return `version ${packageVersion(folder)}`;
   } catch {
     return "unknown";
   }

@@ -151,6 +151,7 @@ function showDifferences(
   const changes = differences.filter(({ state }) => state !== "same");
   for (const change of changes) console.log(`  ${differenceLine(change)}`);
   for (const line of leftOut) console.log(`  left out ${line}`);
+  if (backup.volumeEntries > 0) console.log(`  left out ${backup.volumeEntries} entries of pods' volumes`);
   console.log(`  ${differences.length - changes.length} are the same already`);
 }
 

@@ -3,7 +3,7 @@
  * print. `prepareScript` counts, lists the packages and announces a size; `streamScript` runs tar once, for the host's
  * own copy and for standard output at the same time.
  */
-import { nodeServiceUnits } from "../openshift/host/paths.ts";
+import { nodeServiceUnits, volumeFolderName } from "../openshift/host/paths.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { BackupEnding, BackupPlace } from "./names.ts";
@@ -60,6 +60,13 @@ export const etcdConfigContent: ArchiveContent = {
   packages: false,
 };
 
+/**
+ * Pods' volumes are skipped by the name of the kubelet's folder. `--one-file-system` would also skip a configuration
+ * folder that is a mount point, and would still save every emptyDir.
+ */
+export const tarSkipsVolumes = sh`--exclude=${volumeFolderName}`;
+const findSkipsVolumes = sh`-name ${volumeFolderName} -prune -o`;
+
 /** Archives up to so many MiB are always compressed; larger ones only if that halves a sample of their files. */
 const alwaysCompressed = 64;
 
@@ -87,12 +94,12 @@ for path; do
   [ -n "$within" ] || set -- "$@" "$path"
 done
 printf '%s\n' "$@" >"$work/paths"
-announced=$(find "$@" -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
+announced=$(find "$@" ${findSkipsVolumes} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
 count=$(echo "$announced" | cut -d ' ' -f 1); need=$(echo "$announced" | cut -d ' ' -f 2)
 room "$folder" "$((need / 1024))"
 ending=tar.gz`,
     sh`if [ "$need" -gt ${alwaysCompressed * 2 ** 20} ]; then`,
-    String.raw`  find "$@" -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
+    String.raw`  find "$@" ${findSkipsVolumes} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
   [ "$(gzip -1 <"$work/sample" | wc -c)" -gt "$(($(stat -c %s "$work/sample") / 2))" ] && ending=tar
   rm -f -- "$work/sample"
 fi`,
@@ -134,7 +141,7 @@ export function streamScript(place: BackupPlace, ending: BackupEnding): string {
     copyShell,
     String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "$part cannot be written"
 pass() {
-  tar $kept --numeric-owner --sparse -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
+  tar $kept --numeric-owner --sparse ${tarSkipsVolumes} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
   echo $? >"$work/code"
 }`,
     `pass | ${ending === "tar.gz" ? "gzip -1 | " : ""}copy || die "writing $part failed; is its disk full?"`,

@@ -1,16 +1,16 @@
 /** What is run in the closed room, in this order. Each script that starts a program ends when that answers or is dead. */
 import { filterKeys } from "../collections.ts";
-import { masterPaths } from "../openshift/host/paths.ts";
+import { isInVolumeFolder, masterPaths, volumeFolderName } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 import type { DrillProgram } from "./programs.ts";
 import { lentPaths } from "./sandbox-script.ts";
 
-/** Paths of an archive that stay packed: the pods' volumes, and what the room has of this machine. */
-export const notUnpacked: readonly string[] = [
-  "var/lib/origin/openshift.local.volumes",
-  ...lentPaths.map((path) => path.slice(1)),
-];
+/** Folders that the room has of this machine. They stay packed, as do the pods' volumes in archives before 0.13.0. */
+const lentFolders = lentPaths.map((path) => path.slice(1));
+
+export const isUnpackedForBoot = (path: string): boolean =>
+  !isInVolumeFolder(path) && !lentFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
 
 export const withPrograms = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
 
@@ -27,7 +27,7 @@ export const programTrialScript = (name: DrillProgram): string => withPrograms(v
 /** Unpacks the archive that comes on descriptor 4. @param replaces a folder that is removed first */
 export const unpackScript = (bytes: number, compressed: boolean, replaces: readonly string[] = []): string =>
   sh`rm -rf -- ${replaces}
-head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --anchored ${notUnpacked.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
+head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${lentFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
 # their owner is not root here
 find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
 

@@ -10,7 +10,7 @@ import { sumOf } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal, messageOf } from "../text/refusal.ts";
 import { type ArchivedFiles, archivedFilesOf } from "./archived-files.ts";
-import { notUnpacked } from "./boot-scripts.ts";
+import { isUnpackedForBoot } from "./boot-scripts.ts";
 
 const texts = z.array(z.string()).default([]);
 const drillManifest = storedFileSchema.extend({
@@ -48,17 +48,15 @@ export interface OpenedArchive {
 const [largestKept, mostKept] = [2 ** 20, 2 ** 26];
 const keptNames = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
 
-const isUnpacked = (path: string): boolean => !notUnpacked.some((folder) => `${path}/`.startsWith(`${folder}/`));
-
 /** @throws Refusal when it cannot be decrypted, or is no whole archive */
 export async function openForBoot(backup: ProvedBackup, opening: DecryptionOptions): Promise<OpenedArchive> {
   const entries: ArchiveEntry[] = [];
   const kept = new Map<string, string>();
   let bytes = 0;
   await readEntries(await plainTar(backup.archive, opening), {
-    each: (entry) => isUnpacked(entry.path) && entries.push(entry),
+    each: (entry) => isUnpackedForBoot(entry.path) && entries.push(entry),
     most: largestKept + 1,
-    capture: (path) => bytes < mostKept && keptNames.test(path) && isUnpacked(path),
+    capture: (path) => bytes < mostKept && keptNames.test(path) && isUnpackedForBoot(path),
     captured: (path, text) => {
       bytes += text.length;
       if (text.length <= largestKept) kept.set(path, Buffer.from(text, "latin1").toString("utf8"));

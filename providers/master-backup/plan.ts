@@ -1,5 +1,5 @@
 /** Plans the backups of the masters. */
-import { masterContent } from "../archive/archive-script.ts";
+import { masterContent, tarSkipsVolumes } from "../archive/archive-script.ts";
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
@@ -49,7 +49,7 @@ function backupStep(host: string, world: World, change: Change): Step<"backup"> 
     leftOut,
     title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both, keep the newest ${keep} of each`,
     commands: [
-      `tar -cf - -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      `tar ${tarSkipsVolumes} -cf - -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
       ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
     ],
   };

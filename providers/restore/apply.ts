@@ -17,13 +17,16 @@ import type { RemoteHost } from "../remote/host/host.ts";
 import { Refusal } from "../text/refusal.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles, differenceLine } from "./compare.ts";
-import { archiveObjections } from "./objections.ts";
+import { archiveObjections, isVolumeEntry } from "./objections.ts";
 import { clearUpScript, lookList, lookScript, parseLook, putBackList, putBackScript } from "./script.ts";
 
 /** An archive that is what its manifest says. */
 export interface VerifiedBackup {
   readonly archive: string;
+  /** Without the pods' volumes. */
   readonly entries: readonly ArchiveEntry[];
+  /** How many entries of pods' volumes the archive has; releases before 0.13.0 saved them. */
+  readonly volumeEntries: number;
   /** Bytes of the plain archive, as it is sent. */
   readonly bytes: number;
   readonly compressed: boolean;
@@ -76,15 +79,19 @@ export async function readBackup(
       `${archive} is not what was backed up: its sha256 is ${sha256}, and must be ${wanted}; take another archive`,
     );
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive, options), { each: (entry) => entries.push(entry) });
-  const wrong = archiveObjections({ entries, paths: known?.paths ?? masterContent.paths, listed: known?.entries });
+  let volumeEntries = 0;
+  await readEntries(await plainTar(archive, options), {
+    each: (entry) => (isVolumeEntry(entry) ? (volumeEntries += 1) : entries.push(entry)),
+  });
+  const listed = known?.entries.filter((entry) => !isVolumeEntry(entry));
+  const wrong = archiveObjections({ entries, paths: known?.paths ?? masterContent.paths, listed });
   if (wrong.length > 0)
     throw new Refusal(
       "backup-altered",
       `refusing the whole archive ${archive}, nothing was touched:\n${bulletList(wrong)}`,
     );
   const about = known === undefined ? {} : { host: known.host, machineId: known.machineId, takenAt: known.takenAt };
-  return { archive, entries, bytes, compressed: isGzipped(archive), ...about };
+  return { archive, entries, volumeEntries, bytes, compressed: isGzipped(archive), ...about };
 }
 
 async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: number }> {

@@ -1,5 +1,6 @@
 /** Whether an archive may be restored at all. Nothing in it is trusted: it came from a host, and may be altered. */
 import { type ArchiveEntry, withoutSelfLinks } from "../archive/archive-entries.ts";
+import { isInVolumeFolder } from "../openshift/host/paths.ts";
 import { escapeControls } from "../text/quote.ts";
 
 export interface ArchiveFacts {
@@ -14,6 +15,10 @@ export interface ArchiveFacts {
 /** Files that the backup itself adds. They are never put back. */
 const addedByBackup: readonly string[] = ["packages.txt", "absent.txt"];
 export const isAddedByBackup = (path: string): boolean => addedByBackup.includes(path);
+
+/** It belongs to a pod's volume: it is never restored, so it may be anything, even a pipe. */
+export const isVolumeEntry = ({ path }: Pick<ArchiveEntry, "path">): boolean =>
+  isInVolumeFolder(path) && !path.split("/").includes("..");
 
 /** A name that is no UTF-8 lost its bytes when it was read: it can be reported, but the file cannot be put back. */
 export const isUnreadableName = (path: string): boolean => path.includes("\ufffd");

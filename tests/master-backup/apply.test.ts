@@ -14,6 +14,7 @@ import {
   readdirSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -462,6 +463,34 @@ describe("full disks", () => {
       }
     },
   );
+});
+
+describe("the volumes of pods", () => {
+  const skip = process.getuid?.() === 0 ? false : "mounting needs root";
+
+  test("are neither counted nor saved; a configuration folder that is a mount point is saved", { skip }, async (t) => {
+    const data = join(root, "origin");
+    const [volume, config] = [join(data, "openshift.local.volumes/pods/a/volumes/nfs"), join(data, ".docker")];
+    for (const folder of [volume, config]) {
+      mkdirSync(folder, { recursive: true });
+      execFileSync("mount", ["-t", "tmpfs", "none", folder]);
+      t.after(() => execFileSync("umount", ["-l", folder]));
+    }
+    writeFileSync(join(volume, "layer"), randomBytes(3_000_000));
+    writeFileSync(join(volume, "../emptyDir"), "cache");
+    execFileSync("mkfifo", [join(volume, "pipe")]);
+    writeFileSync(join(config, "config.json"), "{}");
+    // /var/lib/origin is often a link to a larger disk
+    symlinkSync(data, join(root, "origin-link"));
+    const said: string[] = [];
+    const content = { paths: [join(root, "origin-link")], noted: [], packages: false };
+    const { archive } = await takeArchive(host, order("volumes", { content, said }));
+    assert.deepEqual(
+      manifest(archive).entries.map(({ path }) => path.replace(root.slice(1), "")),
+      ["absent.txt", "/origin-link", "/origin", "/origin/.docker", "/origin/.docker/config.json"],
+    );
+    assert.match(said.join("\n"), /: 4 entries, at most 0\.1 MB/);
+  });
 });
 
 describe("retention", () => {

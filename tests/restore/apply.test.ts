@@ -483,3 +483,19 @@ test("the host says which machine it is, and the list is read-only", async () =>
   assert.ok(!existsSync(folder));
   assert.equal(restoreFileNames(chosen[0]?.path ?? "", run).folder, dirname(chosen[0]?.path ?? ""));
 });
+
+test("an archive that holds the volumes of pods is restored without them, whatever is in them", async () => {
+  const old = join(top, `old ${run}`);
+  const volume = join(old, "var/lib/origin/openshift.local.volumes/pods/a/volumes/nfs");
+  mkdirSync(volume, { recursive: true });
+  mkdirSync(join(old, "var/lib/origin/.docker"));
+  writeFileSync(join(old, "var/lib/origin/.docker/config.json"), "{}");
+  writeFileSync(join(volume, "layer"), "data");
+  symlinkSync("layer", join(volume, "link"));
+  execFileSync("mkfifo", [join(volume, "pipe")]);
+  mkdirSync(join(root, "var/lib"), { recursive: true });
+  const archive = await packed(old, ["var/lib/origin"]);
+  assert.equal((await readBackup(archive, {})).volumeEntries, 8);
+  await restored(archive);
+  assert.deepEqual(readdirSync(join(root, "var/lib/origin"), { recursive: true }), [".docker", ".docker/config.json"]);
+});

@@ -23,3 +23,8 @@ export const nodeServiceUnits = ["origin-node", "atomic-openshift-node"] as cons
 
 /** The service of etcd, on a host where it is no static pod. */
 export const etcdUnit = "etcd";
+
+/** The kubelet's folder, below which it mounts the volumes of pods. openshift-ansible can move it, but never renames it. */
+export const volumeFolderName = "openshift.local.volumes";
+
+export const isInVolumeFolder = (path: string): boolean => path.split("/").includes(volumeFolderName);

@@ -4,6 +4,7 @@
  */
 import { parseAllDocuments } from "yaml";
 import { escapeControls } from "../../text/quote.ts";
+import { isInVolumeFolder } from "../host/paths.ts";
 
 export interface PodMounts {
   /** Absolute paths to be saved, sorted. */
@@ -19,7 +20,7 @@ const notBackedUp: readonly [prefix: RegExp, why: string][] = [
   [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs: packages bring them"],
   [/^\/(?:dev|proc|run|sys|tmp|var\/run|var\/tmp)(\/|$)/, "of the running system"],
   [/^\/var\/log(\/|$)/, "logs"],
-  [/^\/var\/lib\/(?:docker|containers|containerd|kubelet|origin\/openshift\.local\.volumes)(\/|$)/, "containers' data"],
+  [/^\/var\/lib\/(?:docker|containers|containerd|kubelet)(\/|$)/, "containers' data"],
   [/^\/$/, "the whole file system"],
 ];
 
@@ -35,6 +36,7 @@ export function mountsOf(manifests: readonly string[]): PodMounts {
 
 function reasonAgainst(path: string): string {
   if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "no plain absolute path";
+  if (isInVolumeFolder(path)) return "containers' data";
   return notBackedUp.find(([prefix]) => prefix.test(path))?.[1] ?? "";
 }
 

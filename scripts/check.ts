@@ -3,8 +3,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { formatDuration } from "../providers/text/duration.ts";
 import { Failed, MissingRequirement, runCommand } from "../tools/needs.ts";
-import { formatElapsed, main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/say.ts";
 import { hostScripts } from "./host-scripts.ts";
 
 /** Warnings of shellcheck that do not apply to composed scripts. */
@@ -70,12 +71,12 @@ async function checkPasses(name: string, work: Promise<unknown>): Promise<boolea
   const started = Date.now();
   try {
     await work;
-    showProgress(`${name}: clean (${formatElapsed(Date.now() - started)})`);
+    showProgress(`${name}: clean (${formatDuration((Date.now() - started) / 1000)})`);
     return true;
   } catch (error) {
     if (!(error instanceof Failed || error instanceof MissingRequirement)) throw error;
     const output = error instanceof Failed ? error.output : error.message;
-    showProgress(`${name}: not clean (${formatElapsed(Date.now() - started)})\n${output}`);
+    showProgress(`${name}: not clean (${formatDuration((Date.now() - started) / 1000)})\n${output}`);
     return false;
   }
 }

@@ -6,8 +6,9 @@ import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { buildLab } from "../lab/build.ts";
 import { prepareLab, removeLab } from "../lab/lab.ts";
+import { formatDuration } from "../providers/text/duration.ts";
 import { cacheFolder, compiledModules } from "../tools/needs.ts";
-import { formatElapsed, main, showProgress } from "../tools/say.ts";
+import { main, showProgress } from "../tools/say.ts";
 import { runChecks } from "./check.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -43,8 +44,8 @@ async function testsPass(what: string, files: readonly string[], atOnce = 1, min
   for await (const text of events.compose(new spec())) process.stdout.write(String(text));
   rememberTimes(took);
   const slowest = [...took].toSorted(([, a], [, b]) => b - a).slice(0, 8);
-  showProgress(`${what}: longest: ${slowest.map(([path, ms]) => `${path} ${formatElapsed(ms)}`).join(", ")}`);
-  showProgress(`${what}: ${success ? "passed" : "FAILED"} in ${formatElapsed(Date.now() - started)}`);
+  showProgress(`${what}: longest: ${slowest.map(([path, ms]) => `${path} ${formatDuration(ms / 1000)}`).join(", ")}`);
+  showProgress(`${what}: ${success ? "passed" : "FAILED"} in ${formatDuration((Date.now() - started) / 1000)}`);
   return success;
 }
 

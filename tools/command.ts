@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { type ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
-import { formatElapsed } from "./say.ts";
+import { formatDuration } from "../providers/text/duration.ts";
 
 /** A command that failed; the message names it, how it ended and its last lines; `output` has all of them. */
 export class Failed extends Error {
@@ -91,7 +91,7 @@ export async function runCommand(
   stop?.throwIfAborted();
   const words = options.as ?? [command, ...args].join(" ");
   const where = options.log === undefined ? "" : `; all of its output is in ${options.log}`;
-  const sentence = `${words} ${ending} (after ${formatElapsed(Date.now() - started)}${where})`;
+  const sentence = `${words} ${ending} (after ${formatDuration((Date.now() - started) / 1000)}${where})`;
   throw new Failed([sentence, ...output.trimEnd().split("\n").slice(-15)].join("\n").trimEnd(), output);
 }
 

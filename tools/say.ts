@@ -1,4 +1,5 @@
 /** Where progress is told: stderr, or what a test has in its place. */
+import { formatDuration } from "../providers/text/duration.ts";
 
 export interface Screen {
   write(text: string): unknown;
@@ -53,7 +54,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
       wipe();
       running.delete(mine);
       if (running.size === 0) tick();
-      say(`${text}: ${how} ${formatElapsed(Date.now() - mine.since)}`);
+      say(`${text}: ${how} ${formatDuration((Date.now() - mine.since) / 1000)}`);
     };
     try {
       const result = await work();
@@ -72,7 +73,7 @@ const isStopped = (error: unknown): boolean => error instanceof Error && ["Stopp
 /** `building a (12 s), installing b (3.0 s); next: c`. */
 function runningStepsInWords(running: readonly RunningStep[], now: number): string {
   const next = new Set(running.map((step) => step.next?.()).filter((text) => text !== undefined));
-  const under = running.map(({ text, since }) => `${text} (${formatElapsed(now - since)})`).join(", ");
+  const under = running.map(({ text, since }) => `${text} (${formatDuration((now - since) / 1000)})`).join(", ");
   return next.size === 0 ? under : `${under}; next: ${[...next].join(", ")}`;
 }
 
@@ -89,13 +90,6 @@ export const withProgress: <T>(
   work: () => Promise<T> | T,
   next?: () => string | undefined,
 ) => Promise<T> = progressOnStderr.step;
-
-/** Milliseconds as people read them: `0.4 s`, `12 s`, `4 min 27 s`. */
-export function formatElapsed(milliseconds: number): string {
-  if (milliseconds < 9_950) return `${(milliseconds / 1000).toFixed(1)} s`;
-  const whole = Math.round(milliseconds / 1000);
-  return whole < 120 ? `${whole} s` : `${Math.floor(whole / 60)} min ${whole % 60} s`;
-}
 
 /**
  * The last thing a script does: runs `work` and turns what it throws into an exit code. An error meant for people

@@ -6,10 +6,10 @@ import {
   daysBetween,
   minuteInUtc,
   pageColumns,
-  roundDuration,
   shortNames,
   wrapText,
 } from "../../providers/pages/layout.ts";
+import { formatDuration } from "../../providers/text/duration.ts";
 import { ownCommand } from "../../providers/text/own-command.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
@@ -34,7 +34,7 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
 }
 
 const answerInWords = ({ answer, seconds }: RetirementAnswer): string =>
-  seconds === undefined ? answer : `${answer}, ${roundDuration(seconds)}`;
+  seconds === undefined ? answer : `${answer}, ${formatDuration(seconds, "estimate")}`;
 
 function poolsOf({ pools }: HostState): string {
   const states = Object.values(pools);

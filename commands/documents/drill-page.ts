@@ -1,14 +1,8 @@
 /** What a drill found, for people: on a terminal, and as a page of one file. */
 import type { BootedSet, DrillReport } from "../../providers/backup-drill/report.ts";
 import { groupBy } from "../../providers/collections.ts";
-import {
-  countedNoun,
-  dashedItems,
-  daysBetween,
-  labelledItems,
-  minuteInUtc,
-  roundDuration,
-} from "../../providers/pages/layout.ts";
+import { countedNoun, dashedItems, daysBetween, labelledItems, minuteInUtc } from "../../providers/pages/layout.ts";
+import { formatDuration } from "../../providers/text/duration.ts";
 import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
@@ -18,7 +12,7 @@ type LabelledLines = readonly [label: string, lines: readonly string[]];
 const titleOf = ({ set, booted }: DrillReport): string =>
   booted === undefined
     ? `The backup ${set} does NOT boot`
-    : `The backup ${set} boots: ready after ${roundDuration(booted.seconds)}`;
+    : `The backup ${set} boots: ready after ${formatDuration(booted.seconds)}`;
 
 function ageInWords(from: string, to: string): string {
   const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);

@@ -1,12 +1,14 @@
 /** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
 import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
-import { minuteInUtc, roundDuration, shortNames } from "../../providers/pages/layout.ts";
+import { minuteInUtc, shortNames } from "../../providers/pages/layout.ts";
+import { formatDuration } from "../../providers/text/duration.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 /** @param command does exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
   const { title, standing, parts, seconds, made } = plan;
-  const about = parts.length === 0 ? emptyMarkup : html`<br />About ${roundDuration(seconds)}${wayBackIn(plan)}.`;
+  const about =
+    parts.length === 0 ? emptyMarkup : html`<br />About ${formatDuration(seconds, "estimate")}${wayBackIn(plan)}.`;
   const body = html`<h1>${title}</h1>
     <p>${standing}${about}</p>
     <p>Plan <code>${plan.plan}</code>, made <time datetime="${made}">${minuteInUtc(made)}</time></p>
@@ -30,7 +32,7 @@ function stepsTable({ parts }: PlanDocument): Markup {
         <td>${at + 1}</td>
         <th scope="row"><a href="#step-${at + 1}">${what}</a></th>
         <td>${on}</td>
-        <td class="time">${roundDuration(seconds)}</td>
+        <td class="time">${formatDuration(seconds, "estimate")}</td>
       </tr> `,
   );
   return html`<h2>Steps, in this order</h2>

@@ -1,6 +1,6 @@
 /** A plan as Markdown, for a ticket or a merge request. */
 import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
-import { roundDuration } from "../../providers/pages/layout.ts";
+import { formatDuration } from "../../providers/text/duration.ts";
 
 /** Text that means nothing to Markdown or HTML, on one line. */
 const escapeMarkdown = (text: string): string =>
@@ -25,13 +25,13 @@ const list = (title: string, items: readonly string[]): string =>
 export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, standing, parts, seconds } = plan;
   const head = `# ${escapeMarkdown(title)}\n\n${escapeMarkdown(standing)}\n`;
-  const about = `\nAbout ${roundDuration(seconds)}${wayBackIn(plan)}. Plan \`${plan.plan}\`.\n`;
+  const about = `\nAbout ${formatDuration(seconds, "estimate")}${wayBackIn(plan)}. Plan \`${plan.plan}\`.\n`;
   const below =
     list("Left to you", plan.leftToYou) + list("To know", plan.toKnow) + list("Risks that are accepted", plan.accepted);
   if (parts.length === 0) return `${head}${below}`;
   const rows = parts.map(
     ({ what, on, seconds }, at) =>
-      `| ${at + 1} | ${escapeMarkdown(what)} | ${escapeMarkdown(on)} | ${roundDuration(seconds)} |\n`,
+      `| ${at + 1} | ${escapeMarkdown(what)} | ${escapeMarkdown(on)} | ${formatDuration(seconds, "estimate")} |\n`,
   );
   const whole = parts.map(
     ({ what, steps, open }, at) =>

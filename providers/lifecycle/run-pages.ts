@@ -12,7 +12,6 @@ import { hasRole, leavingMembers, retiringHosts, stayingMasters } from "../opens
 import { standingNow } from "../pages/cluster-standing.ts";
 import { planDocument } from "../pages/document.ts";
 import { endPage } from "../pages/end-page.ts";
-import { roundDuration } from "../pages/layout.ts";
 import {
   type Plan,
   type PlannedPart,
@@ -25,6 +24,7 @@ import {
 import { planHash } from "../pages/plan-hash.ts";
 import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
+import { formatDuration } from "../text/duration.ts";
 import type { Refusal } from "../text/refusal.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, withLabel } from "./engine-log.ts";
@@ -166,7 +166,7 @@ export class RunPages {
       .toSorted((a, b) => b.left - a.left);
     if (longest === undefined) return;
     const { step, left } = longest;
-    const time = left > 1 ? `, about ${roundDuration(left)} more` : "";
+    const time = left > 1 ? `, about ${formatDuration(left, "estimate")} more` : "";
     await this.log.page(
       `interrupted. First the step in hand ends: ${stepLabel(step)}${time}. No other is begun; \`pulumi up\` goes on from there.`,
     );

@@ -1,7 +1,8 @@
 /** What a run has done, at its end. */
 import { sumOf } from "../collections.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
-import { countedNoun, exactDuration, labelledItems } from "./layout.ts";
+import { formatDuration } from "../text/duration.ts";
+import { countedNoun, labelledItems } from "./layout.ts";
 
 export interface RunEnd {
   /** Names: who left by this run, who was adopted. */
@@ -49,7 +50,7 @@ export function endPage(end: RunEnd): string {
   const named = reports.flatMap((report) => report.stillNamed);
   const behind = Object.entries(leftBehind).map(([host, why]) => `${host}: ${why}`);
   return [
-    `${who}: ${countedNoun(steps, "step")} in ${exactDuration(seconds)}`,
+    `${who}: ${countedNoun(steps, "step")} in ${formatDuration(seconds)}`,
     `  ${standing}`,
     ...labelledItems("not well", troubles),
     ...labelledItems("never", never),

@@ -44,14 +44,6 @@ export function labelledItems(label: string, items: readonly string[], most = In
   return first.startsWith(" ".repeat(margin)) ? [head.padEnd(margin) + first.trimStart(), ...more] : [head, ...lines];
 }
 
-/** `42 s`, `3 min`. */
-export const roundDuration = (seconds: number): string =>
-  seconds < 100 ? `${Math.max(1, Math.round(seconds))} s` : `${Math.round(seconds / 60)} min`;
-
-/** `3 min 2 s`. */
-export const exactDuration = (seconds: number): string =>
-  seconds < 60 ? `${Math.round(seconds)} s` : `${Math.floor(seconds / 60)} min ${Math.round(seconds % 60)} s`;
-
 /** Names without their common domain: `master-0, master-1`. */
 export function shortNames(names: readonly string[], among: readonly string[] = names): string[] {
   const first = (name: string): string => (/^[\d.]+$|:/.test(name) ? name : (name.split(".")[0] ?? name));

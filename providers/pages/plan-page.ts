@@ -1,5 +1,6 @@
 /** The whole change on one screen: what a preview shows last, right above the engine's question. */
-import { pageColumns, roundDuration, firstLines, labelledItems, wrapText } from "./layout.ts";
+import { formatDuration } from "../text/duration.ts";
+import { pageColumns, firstLines, labelledItems, wrapText } from "./layout.ts";
 import { type Plan, neverAgain, outlineOf } from "./outline.ts";
 
 const numberWidth = 4;
@@ -21,7 +22,7 @@ export function planPage(plan: Plan, footer?: string): string {
     const on = firstLines(wrapText(brief.on, width), 2, width);
     return on.map((text, row) =>
       row === 0
-        ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${roundDuration(seconds).padStart(timeWidth)}`
+        ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
         : `${" ".repeat(numberWidth + whatWidth)}${text}`,
     );
   });
@@ -35,7 +36,7 @@ export function planPage(plan: Plan, footer?: string): string {
     ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
     "",
     ...(plan.change.leavingNodes ? wrapText(standing, pageColumns - 4) : [standing]).map((line) => `    ${line}`),
-    `    about ${roundDuration(seconds)}${goingBack === "" ? "" : ` · ${goingBack}`}`,
+    `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];
   const room = 35 - head.length - table.length - vital.length;

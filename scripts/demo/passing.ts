@@ -1,5 +1,5 @@
 /** Prints each line of the plan when it is done, with the time that it took instead of the estimate. */
-import { roundDuration } from "../../providers/pages/layout.ts";
+import { formatDuration } from "../../providers/text/duration.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 
 /** `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s` */
@@ -66,7 +66,7 @@ export class PlanProgress {
     for (const part of this.#begun) {
       if (part !== this.#now) this.#write(part.text);
       this.#now = part;
-      const how = part.left === 0 ? roundDuration(part.seconds) : instead;
+      const how = part.left === 0 ? formatDuration(part.seconds, "estimate") : instead;
       if (how === undefined) return;
       this.#begun.delete(part);
       this.#end(how);

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { formatDuration } from "../../providers/text/duration.ts";
 import { ownCommand } from "../../providers/text/own-command.ts";
-import { formatElapsed } from "../../tools/say.ts";
 
 export interface ProgramRun {
   /** As it is typed. */
@@ -53,7 +53,7 @@ export async function runProgram(
     const code = await new Promise<number>((resolve, reject) =>
       child.on("error", reject).on("close", (status) => resolve(status ?? 1)),
     );
-    return { command, code, output, took: formatElapsed(Date.now() - started) };
+    return { command, code, output, took: formatDuration((Date.now() - started) / 1000) };
   } finally {
     for (const signal of signals) process.removeListener(signal, passOn);
   }

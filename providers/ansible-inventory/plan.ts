@@ -87,7 +87,7 @@ function editRefusal(
     : uncommittedRefusal(inventory, edits, ownChanges, change);
 }
 
-const inventoryHost = ({ settings }: Change): string => settings.inventory.host ?? "this machine";
+export const inventoryHost = ({ settings }: Change): string => settings.inventory.host ?? "this machine";
 const isLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
 
 /** Every name that the inventory has for these hosts. */

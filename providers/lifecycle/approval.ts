@@ -1,6 +1,7 @@
 /** With an approved plan, `up` does exactly that plan on exactly the files that it showed, or nothing. */
 import { readFileSync } from "node:fs";
-import type { World } from "../change/world.ts";
+import { inventoryHost } from "../ansible-inventory/plan.ts";
+import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
 import { type PlanDocument, planSchema } from "../pages/document.ts";
 import { approvedVariable } from "../remote/record/origin.ts";
@@ -21,23 +22,23 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
 }
 
 /** Refuses each file that the approved plan edits and that has changed since. */
-export function refusalsOfChangedFiles(world: World): Refusal[] {
+export function refusalsOfChangedFiles(world: World, change: Change): Refusal[] {
   const path = process.env[planVariable];
   if (process.env[approvedVariable] === undefined || path === undefined) return [];
   const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
-  return changedFiles(plan, world).map(
+  return changedFiles(plan, world, change).map(
     (file) => new Refusal("file-changed", `${file} has changed since the approved plan was shown`, { about: file }),
   );
 }
 
-export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: World): string[] {
+export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: World, change: Change): string[] {
   const current = new Map<string, ReadFile>([
     ...[world.hosts, world.balancers, world.nodes].flatMap((hosts) =>
       Object.entries(hosts).flatMap(([host, facts]) =>
         filesIn(facts).map((file) => [`${host}: ${file.path}`, file] as const),
       ),
     ),
-    ...filesIn(world.inventory).map((file) => [`this machine: ${file.path}`, file] as const),
+    ...filesIn(world.inventory).map((file) => [`${inventoryHost(change)}: ${file.path}`, file] as const),
   ]);
   const edited = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),

@@ -113,7 +113,7 @@ export class Lifecycle {
       const { world, change, judgement } = await this.#judged(ask, olds, news);
       inputs = { ...news, ...rememberedLeaving(kind, session.learnt, change) };
       this.#pages.judged(this.#label(news), judgement);
-      const changed = kind.judge === undefined || preview === true ? [] : refusalsOfChangedFiles(world);
+      const changed = kind.judge === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
       const refusals = [...judgement.refusals, ...changed, ...(kind.refuses?.(change, olds, session.learnt) ?? [])];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.learn({ checked: [...session.learnt.checked, this.#label(news)] });

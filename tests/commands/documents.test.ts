@@ -92,8 +92,8 @@ describe("a plan", () => {
       made,
     );
     assert.deepEqual(planDifferences(document, other), ["new: the acknowledged risk authority-lost"]);
-    assert.deepEqual(changedFiles(document, world), []);
-    assert.deepEqual(changedFiles(document, touched), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
+    assert.deepEqual(changedFiles(document, world, change), []);
+    assert.deepEqual(changedFiles(document, touched, change), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
   });
 
   it("draws the nodes that leave, and counts those that are too many", () => {
@@ -119,7 +119,18 @@ describe("a plan", () => {
       { texts: new InventoryTexts([other, changed]) },
       { texts: new InventoryTexts([other]), strays: [changed] },
     ])
-      assert.deepEqual(changedFiles(document, { ...world, inventory }), ["this machine: /srv/stack/hosts"]);
+      assert.deepEqual(changedFiles(document, { ...world, inventory }, change), ["this machine: /srv/stack/hosts"]);
+  });
+
+  it("finds a changed inventory on another host", () => {
+    const inventory = { ...change.settings.inventory, host: "admin.example.com", address: "192.168.55.2" };
+    const remote = { ...change, settings: { ...change.settings, inventory } };
+    const approved = planDocument(planOf(world, remote, mastersOf(4)), made);
+    const texts = new InventoryTexts([fileFactsOf("/srv/stack/hosts", "[masters]\n")]);
+    assert.deepEqual(changedFiles(approved, world, remote), []);
+    assert.deepEqual(changedFiles(approved, { ...world, inventory: { texts } }, remote), [
+      "admin.example.com: /srv/stack/hosts",
+    ]);
   });
 });
 

@@ -7,35 +7,7 @@ import { type GivenSettings, settingKeys } from "../providers/settings.ts";
  * `openshift-masters:<key>`; for one that is not, the stack's counts. Secrets belong into the stack's configuration: a
  * program lies in a repository.
  */
-export interface ControlPlaneSettings {
-  /** Name → where it is reached. One line fewer retires that master. */
-  readonly masters?: GivenSettings["masters"];
-  /**
-   * Name → a haproxy that is edited over SSH, or, with `kind: "command"`, your own commands for any other load
-   * balancer.
-   */
-  readonly loadBalancers?: GivenSettings["loadBalancers"];
-  /** Name → where it is reached: nodes with flannel, which asks the masters' etcd. */
-  readonly nodes?: GivenSettings["nodes"];
-  /** Hosts of etcd that are no masters, and what becomes of a removed member's data. */
-  readonly etcd?: GivenSettings["etcd"];
-  /** How to log in to all of them. */
-  readonly ssh?: GivenSettings["ssh"];
-  /** Ansible's inventory. */
-  readonly inventory?: GivenSettings["inventory"];
-  /** Where backups and snapshots go, how many are kept, and to whom they are encrypted. */
-  readonly backup?: GivenSettings["backup"];
-  /** How long pods are waited for. */
-  readonly drain?: GivenSettings["drain"];
-  /** How many nodes are done at the same time. */
-  readonly flannel?: GivenSettings["flannel"];
-  /** When the APIs of masters that stay are restarted: `now`, or `later`. */
-  readonly restart?: GivenSettings["restart"];
-  /** What becomes of the credentials on a retired host: `keep`, or `destroy`. */
-  readonly credentials?: GivenSettings["credentials"];
-  /** Risks that are accepted, by the names that a refusal tells. */
-  readonly acknowledge?: GivenSettings["acknowledge"];
-}
+export type ControlPlaneSettings = { readonly [Key in keyof GivenSettings]?: GivenSettings[Key] };
 
 /** Hands the settings to the providers, which otherwise know the stack's configuration alone. */
 export class SettingsProvider extends pulumi.ProviderResource {

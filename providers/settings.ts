@@ -119,6 +119,7 @@ const rehearsalHost = z.strictObject(
 
 /** Every key below `openshift-masters:`, with its default. */
 export const settingsSchema = z.strictObject({
+  /** How to log in to the hosts. */
   ssh: z.strictObject({
     config: z.union([z.boolean(), oneLine]).optional(),
     // user, port and knownHosts get their defaults in remote/ssh/route.ts, after ssh's configuration was asked
@@ -131,13 +132,17 @@ export const settingsSchema = z.strictObject({
     port: port.optional(),
     bastion: bastion.optional(),
   }),
+  /** Name → address. Deleting an entry retires that master. */
   masters: z
     .record(hostName, masterLine)
     .refine((masters) => Object.keys(masters).length > 0, { error: "expected at least one master" }),
+  /** Name → a haproxy that is edited over SSH, or, with `kind: "command"`, your own commands. */
   loadBalancers: z.record(hostName, z.union([byCommand, haproxy])).default({}),
+  /** Name → address of the other nodes. */
   nodes: z.record(hostName, host).default({}),
-  // true: a line fewer in `nodes` retires that node; otherwise it is only forgotten
+  /** True: deleting an entry of `nodes` retires that node. Otherwise the node is only forgotten. */
   retireNodes: z.boolean().default(false),
+  /** Ansible's inventory. */
   inventory: z.strictObject({
     // a file, or a folder of files; without it the one that Ansible takes on this machine
     path: oneLine.optional(),
@@ -148,6 +153,7 @@ export const settingsSchema = z.strictObject({
     // in a git work tree of this machine: the edit is committed, and nothing else
     commit: z.boolean().default(false),
   }),
+  /** Where backups and snapshots go, how many are kept, and to whom they are encrypted. */
   backup: z.strictObject({
     directory: absolute.default("/backup"),
     archive: oneLine.default("./backups"),
@@ -161,6 +167,7 @@ export const settingsSchema = z.strictObject({
     // a folder with openshift, oc, etcd and etcdctl for a drill; without it they are copied from the hosts
     programs: oneLine.optional(),
   }),
+  /** How long a drain waits for pods. */
   drain: z
     .strictObject({
       // seconds that the drain of one host may take
@@ -171,6 +178,7 @@ export const settingsSchema = z.strictObject({
       blocked: z.enum(["leave", "put-back"]).default("leave"),
     })
     .prefault({}),
+  /** Hosts of etcd that are not masters, and what becomes of a removed member's data. */
   etcd: z
     .strictObject({
       // hosts with a member of etcd that are no masters, which may be without one then; one line fewer retires one
@@ -180,16 +188,18 @@ export const settingsSchema = z.strictObject({
       purge: z.boolean().default(false),
     })
     .prefault({}),
+  /** How many nodes are updated at the same time. */
   flannel: z
     .strictObject({
       // nodes that are done at the same time; masters go before them, one by one
       atOnce: z.int().min(1).max(100).default(10),
     })
     .prefault({}),
-  // when the staying APIs restart after their configuration is edited; later: not until this is `now` again
+  /** When the remaining APIs restart after their configuration is edited. `later`: not until this is `now` again. */
   restart: z.enum(["now", "later"]).default("now"),
-  // destroy: a retirement ends by destroying those credentials on the host that an off-host archive holds
+  /** `destroy`: a retirement ends by destroying those credentials on the host that an off-host archive holds. */
   credentials: z.enum(["keep", "destroy"]).default("keep"),
+  /** Accepted risks, by the names that a refusal shows. */
   acknowledge: z
     .array(
       z
@@ -203,7 +213,7 @@ export const settingsSchema = z.strictObject({
         ),
     )
     .default([]),
-  // allows fault injection
+  /** Allows fault injection. */
   lab: z.boolean().default(false),
 });
 

@@ -280,6 +280,11 @@ describe("settings that the program gives", () => {
     for (const { name, type, provider } of made.slice(2))
       assert.match(provider, type.startsWith("command:") ? /::command::/ : /::settings::/, name);
   });
+  it("has a type with every key of the configuration", async () => {
+    const given: ControlPlaneSettings = { retireNodes: true };
+    const provider = (await declared({}, given)).find(({ name }) => name === "settings");
+    assert.match(JSON.stringify(provider?.inputs["openshift-masters:retireNodes"]), /"true"/);
+  });
   it("a key that there is not, and a wrong value, are refused with what is expected", async () => {
     const wrong = { master: {} } as ControlPlaneSettings;
     await assert.rejects(declared({}, wrong), /ControlPlane has no setting master; there are ssh, masters/);

@@ -3,6 +3,7 @@ import { connectionVariables, passwordVariables } from "../../providers/openshif
 import {
   type SshArguments,
   bastionOfProxyCommand,
+  isPortNumber,
   otherSshOptions,
   readJumpHost,
   readSshArguments,
@@ -32,10 +33,12 @@ export interface AnsibleAccess {
   readonly notTaken: readonly string[];
 }
 
+type ValueForm = Pick<RegExp, "test">;
+
 /** @param valueOf of a variable: empty where it is not set, undefined where it is encrypted */
 export function ansibleAccess(name: string, valueOf: (variable: string) => string | undefined): AnsibleAccess {
   const notTaken: string[] = [];
-  const read = (what: keyof typeof connectionVariables, remedy: string, form = /^/): string | undefined => {
+  const read = (what: keyof typeof connectionVariables, remedy: string, form: ValueForm = /^/): string | undefined => {
     const variable = connectionVariables[what].find((candidate) => valueOf(candidate) !== "");
     if (variable === undefined) return undefined;
     const value = valueOf(variable);
@@ -50,7 +53,10 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const isWayUnknown =
     bastion === undefined && kinds.some((kind) => mayNameProxy(valueOf(connectionVariables[kind][0])));
   const user = read("user", "set ssh.user") ?? ssh?.options.get("user");
-  const port = read("port", "set ssh.port", /^\d{1,5}$/) ?? ssh?.options.get("port");
+  const port = read("port", "set ssh.port", { test: isPortNumber }) ?? ssh?.options.get("port");
+  const hasPort = port !== undefined && isPortNumber(port);
+  if (port !== undefined && !hasPort)
+    notTaken.push("the port in the arguments for ssh, which is invalid: set ssh.port");
   const key = read("key", "set ssh.privateKeyPath") ?? ssh?.options.get("identityfile");
   const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "set ssh.become") ?? "") && user !== "root";
   if (become) read("becomeMethod", "only `sudo -n` is used", /^(?:ansible\.builtin\.)?sudo$/);
@@ -69,7 +75,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
     own: read("clusterAddress", "look whether its address is right"),
     logIn: {
       ...(user !== undefined && { user }),
-      ...(port !== undefined && { port: Number(port) }),
+      ...(hasPort && { port: Number(port) }),
       become,
       ...(key !== undefined && { privateKeyPath: key }),
       ...(bastion !== undefined && { bastion }),
@@ -87,7 +93,7 @@ const takenOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxyc
 const mayNameProxy = (words: string | undefined): boolean =>
   words === undefined || /proxy(?:jump|command)|(?:^|\s)(?:-J|\{[{%])/i.test(words);
 
-function valueFlaw(value: string | undefined, form: RegExp): string | undefined {
+function valueFlaw(value: string | undefined, form: ValueForm): string | undefined {
   if (value === undefined) return "is encrypted";
   if (/\{[{%]/.test(value)) return "is a template";
   return form.test(value) ? undefined : "has a value that cannot be used here";

@@ -94,6 +94,7 @@ export function portablePath(path: string): string {
 
 /** Quoted where YAML could take it for anything but a text. */
 const yamlScalar = (text: string): string =>
-  !/^(?:y|n|yes|no|on|off|true|false|null|~)$/i.test(text) && /^[A-Za-z~/.][\w./~-]*$|^(?:\d+\.){3}\d+$/.test(text)
+  !/^(?:y|n|yes|no|on|off|true|false|null|~)$/i.test(text) &&
+  /^(?:[A-Za-z~/]|\.\.?\/)[\w./~-]*$|^(?:\d+\.){3}\d+$/.test(text)
     ? text
     : JSON.stringify(text);

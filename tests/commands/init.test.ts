@@ -101,6 +101,10 @@ describe("how Ansible logs in", () => {
     ["ansible_ssh_extra_args=-o CertificateFile=canary", /^certificatefile of the arguments/, false],
     ["ansible_user={{ canary }}", /^ansible_user, which is a template: set ssh\.user$/, false],
     ["ansible_port=canary", /^ansible_port, which has a value/, false],
+    ["ansible_port=99999", /^ansible_port, which has a value/, false],
+    ["ansible_ssh_common_args=-p 0", /^the port in the arguments for ssh, which is invalid/, false],
+    ["ansible_ssh_common_args=-J b:99999", /not one plain bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh -p 99999 -W %h:%p b'", /not one plain bastion/, true],
     ["ansible_become=yes\nansible_become_method=canary", /only `sudo -n`/, false],
     ["ansible_ssh_pass=canary", /a key has to log in/, false],
   ] as const)
@@ -108,7 +112,7 @@ describe("how Ansible logs in", () => {
       const host = hostWith(line);
       assert.match(host.notTaken.join("\n"), told);
       assert.equal(host.isWayUnknown, isWayUnknown);
-      assert.doesNotMatch(JSON.stringify(host), /canary/);
+      assert.doesNotMatch(JSON.stringify(host), /canary|99999/);
     });
 });
 
@@ -183,6 +187,13 @@ it("the configuration is read as it was meant, odd names and all", () => {
   assert.deepEqual(hinted.config, { ...config, "openshift-masters:retireNodes": true });
   assert.equal(settings.inventory.path, "/srv/my hosts");
   assert.equal(settings.ssh.become, true);
+});
+
+it("a text that YAML would read as a number stays a text", () => {
+  for (const user of [".inf", ".NaN", ".5", "1e3", "0x1f"]) {
+    const text = configText({ inventory: "./hosts", ssh: { user }, comments: {}, notes: [], hosts: [] });
+    assert.deepEqual((parse(text) as { config: Record<string, unknown> }).config["openshift-masters:ssh"], { user });
+  }
 });
 
 it("an old state: what loads the program is replaced, and nothing else", () => {

@@ -44,12 +44,15 @@ export const otherSshOptions = ({ options }: SshArguments, taken: readonly strin
     .filter(([name, value]) => !taken.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
     .map(([name]) => name);
 
+export const isPortNumber = (text: string): boolean =>
+  /^\d{1,5}$/.test(text) && Number(text) > 0 && Number(text) < 65536;
+
 /** `[ssh://][user@]host[:port]`; undefined for anything else. */
 export function readJumpHost(text: string): Bastion | undefined {
   const [, user, plain, bracketed, port] =
     /^(?:ssh:\/\/)?(?:(\w[\w.@-]*)@)?(?:(\w[\w.-]*)|\[([\w:.]+)\])(?::(\d{1,5}))?$/.exec(text) ?? [];
   const host = plain ?? bracketed;
-  if (host === undefined) return undefined;
+  if (host === undefined || !isPortNumber(port ?? "22")) return undefined;
   return { host, ...(user !== undefined && { user }), ...(port !== undefined && { port: Number(port) }) };
 }
 
@@ -62,7 +65,7 @@ export function bastionOfProxyCommand(command: string): Bastion | undefined {
   if (bastion === undefined || otherSshOptions(read, ["-W", "user", "port", "identityfile"]).length > 0)
     return undefined;
   const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => read.options.get(name));
-  if ([user, privateKeyPath].join().includes("%") || !/^\d+$/.test(port ?? "22")) return undefined;
+  if ([user, privateKeyPath].join().includes("%") || !isPortNumber(port ?? "22")) return undefined;
   return {
     ...bastion,
     ...(user !== undefined && { user }),

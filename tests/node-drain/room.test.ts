@@ -1,5 +1,6 @@
 /** Is there room for the pods that move? The templates themselves run against the lab's API. */
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { withLeavingNodes } from "../../providers/change/nodes.ts";
 import type { Change } from "../../providers/change/world.ts";
@@ -53,6 +54,20 @@ describe("the answer about room", () => {
       near: [[{ key: "a", operator: "In", values: ["b", "c"] }], [{ key: "d", operator: "Exists", values: [] }]],
       apart: [{ by: "host", from: [{ key: "app", operator: "In", values: ["a"] }] }],
     });
+  });
+
+  it("of 25,000 pods is parsed in a heap of 128 MiB", () => {
+    const row = (n: number): string =>
+      `row&namespace=production&name=app-${n}&ending=${["app", "deployment", "deploymentconfig", "template"].map((key) => `&label=${key}+application-${n}`).join("")}` +
+      `&owner=ReplicationController+app-${n}&mirror=&config=app&node=node-7&select=compute+true&tolerate=pressure+Exists++NoSchedule` +
+      `&image=registry%2Fapp%40sha256%3A${"ab".repeat(32)}&ask=100m+128Mi&apart=0+hostname+app+In+app-${n}` +
+      "&is=Initialized+True+&is=Ready+True+&is=ContainersReady+True+&is=PodScheduled+True+\n";
+    const input = probed({ pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0] });
+    const script = `import { text } from "node:stream/consumers";
+      import { roomFacts } from "${import.meta.resolve("../../providers/node-drain/room/facts.ts")}";
+      console.log(roomFacts(await text(process.stdin)).pods.length);`;
+    const words = ["--max-old-space-size=128", "--input-type=module", "-e", script];
+    assert.equal(spawnSync(process.execPath, words, { input, encoding: "utf8" }).stdout, "25000\n");
   });
 
   it("is none when it failed or was cut off", () => {
@@ -113,6 +128,43 @@ describe("a pod that would stay Pending", () => {
     const { pending } = rehearseRoom({ nodes, pods }, nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)));
     assert.equal(pending.length, 4000 - 160 * 14);
     assert.ok(process.cpuUsage(before).user < 5e6);
+  });
+
+  it("is found without comparing every pod with every other, when one namespace is full of anti-affinity", () => {
+    let lookups = 0;
+    class CountedLabels extends Map<string, string> {
+      override get(key: string): string | undefined {
+        lookups += 1;
+        return super.get(key);
+      }
+    }
+    const nodes = Array.from({ length: 20 }, (_, n) => ({
+      ...roomNode(`node-${n}`),
+      labels: new Map([["host", `${n}`]]),
+    }));
+    const replica = (app: string, node: string): RoomPod => {
+      const labels = new CountedLabels(Object.entries({ tier: "web", app }));
+      const from = [...labels].map(([key, value]) => ({ key, operator: "In", values: [value] }));
+      return roomPod(app, node, {
+        selector: new Map(),
+        asks: { cpu: 0, memory: 0 },
+        labels,
+        apart: [{ by: "host", from }],
+      });
+    };
+    const pods = nodes.flatMap(({ name }, at) =>
+      Array.from({ length: 50 }, (_, n) => replica(n === 0 ? "everywhere" : `app-${n}-${at % 4}`, name)),
+    );
+    const facts = { nodes, pods };
+    const rehearse = () => rehearseRoom(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
+    const room = rehearse();
+    assert.deepEqual(
+      room.pending.map(({ pod, why }) => `${pod.controller}: ${why}`),
+      Array(4).fill("everywhere: its anti-affinity leaves no host"),
+    );
+    assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
+    assert.equal(rehearse(), room, "Preflight and the plan share one result");
+    assert.equal(rehearseRoom(facts, nodesLeaving("node-0")).moving.length, 50);
   });
 });
 

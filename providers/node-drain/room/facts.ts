@@ -67,12 +67,12 @@ export function roomFacts(stdout: string): RoomFacts | Unknown {
     if (!lines.includes("end")) return { unknown: `${name}: the answer was cut off` };
   }
   // what oc warns about comes in the same stream
-  const rowsOf = (wanted: string): URLSearchParams[] =>
+  const parseRows = <T>(wanted: string, parse: (row: URLSearchParams) => T): T[] =>
     parts
       .flatMap(({ name, lines }) => (name === wanted ? lines : []))
       .filter((line) => line.startsWith("row&"))
-      .map((line) => new URLSearchParams(line));
-  return { nodes: rowsOf("nodes").map(roomNodeOf), pods: rowsOf("pods").map(roomPodOf) };
+      .map((line) => parse(new URLSearchParams(line)));
+  return { nodes: parseRows("nodes", roomNodeOf), pods: parseRows("pods", roomPodOf) };
 }
 
 const wordsOf = (row: URLSearchParams, name: string): string[][] => row.getAll(name).map((text) => text.split(" "));

@@ -2,6 +2,7 @@
 import { groupBy, sumOf } from "../../collections.ts";
 import { type Labels, meetsRequirement } from "../disruption-budgets.ts";
 import { staysOnNode } from "../drain-rehearsal.ts";
+import { PlacedPods } from "./anti-affinity.ts";
 import type { Amounts, RoomFacts, RoomNode, RoomPod } from "./facts.ts";
 
 /** A pod for which no host is left. */
@@ -62,22 +63,15 @@ export function placePods(
     );
   };
 
-  const nodeByName = new Map(nodes.map((node) => [node.name, node]));
-  const neighbours = groupBy(
-    pods.flatMap((pod) => {
-      const node = leaving.has(pod.node) ? undefined : nodeByName.get(pod.node);
-      return node === undefined ? [] : [{ pod, node }];
-    }),
-    ({ pod }) => pod.namespace,
-  );
+  const placed = new PlacedPods(moving);
+  for (const node of nodes)
+    if (!leaving.has(node.name)) for (const pod of byNode.get(node.name) ?? []) placed.add(pod, node);
   const inOrder = moving.toSorted((a, b) => Number(first(b)) - Number(first(a)) || b.asks.memory - a.asks.memory);
   const unplaced = inOrder.flatMap((pod): UnplacedPod[] => {
-    const others = neighbours.get(pod.namespace);
-    const host = hostFor(pod, hosts, others ?? []);
+    const host = hostFor(pod, hosts, placed);
     if (typeof host === "string") return [{ pod, why: host }];
     putOn(host, pod);
-    if (others === undefined) neighbours.set(pod.namespace, [{ pod, node: host.node }]);
-    else others.push({ pod, node: host.node });
+    placed.add(pod, host.node);
     return [];
   });
   const going = nodes.filter(({ name }) => leaving.has(name));
@@ -100,16 +94,9 @@ function putOn(host: FillingHost, { asks, hostPorts }: RoomPod): void {
 }
 
 /** The host with most memory free among those that fit; or else the rule that the last of them fail. */
-function hostFor(
-  pod: RoomPod,
-  hosts: readonly FillingHost[],
-  neighbours: readonly { readonly pod: RoomPod; readonly node: RoomNode }[],
-): FillingHost | string {
+function hostFor(pod: RoomPod, hosts: readonly FillingHost[], placed: PlacedPods): FillingHost | string {
   const { cpu, memory } = pod.asks;
-  const avoided = pod.apart.map(({ by, from }) => {
-    const meant = neighbours.filter((other) => from.every((rule) => meetsRequirement(rule, other.pod.labels)));
-    return { by, values: new Set(meant.flatMap(({ node }) => node.labels.get(by) ?? [])) };
-  });
+  const avoided = pod.apart.map((term) => ({ by: term.by, values: placed.takenDomains(pod.namespace, term) }));
   const isApart = ({ node }: FillingHost): boolean =>
     avoided.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
   const wanted = [...pod.selector].map((label) => label.join("=")).join(", ");

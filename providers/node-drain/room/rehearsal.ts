@@ -49,15 +49,30 @@ export function infrastructureOf(pod: RoomPod): Workload | undefined {
 export const workloadKey = (workload: Workload | undefined): string =>
   workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
 
-/** Only what may run on a leaving node is scaled: a master's pods are not, since the master may come back. */
+/** Preflight and the drain's plan need the same result, and on a large cluster it takes seconds. */
+const lastRehearsal = new WeakMap<RoomFacts, { readonly who: string; readonly result: RoomRehearsal }>();
+
 export function rehearseRoom(facts: RoomFacts, change: Change): RoomRehearsal {
-  const nodesOf = (names: readonly string[]): Set<string> => new Set(names.map((name) => nodeNameOf(name, change)));
-  const plain = nodesOf(leavingNodeNames(change));
+  const nodesOf = (names: readonly string[]): string[] => names.map((name) => nodeNameOf(name, change));
+  const [plain, all] = [nodesOf(leavingNodeNames(change)), nodesOf(Object.keys(withRole(change.leaves, "node")))];
+  const who = JSON.stringify([plain, all]);
+  const known = lastRehearsal.get(facts);
+  if (known?.who === who) return known.result;
+  const result = placeAndScale(facts, new Set(plain), new Set(all));
+  lastRehearsal.set(facts, { who, result });
+  return result;
+}
+
+/**
+ * Only what may run on a leaving node is scaled: a master's pods are not, since the master may come back.
+ * @param plain the leaving Nodes that are not masters
+ */
+function placeAndScale(facts: RoomFacts, plain: ReadonlySet<string>, leaving: ReadonlySet<string>): RoomRehearsal {
   const going = facts.nodes.filter(({ name }) => plain.has(name));
   const scalable = new Set(
     facts.pods.filter((pod) => !pod.ending && infrastructureOf(pod) && going.some((node) => suitsLabels(pod, node))),
   );
-  const placement = placePods(facts, nodesOf(Object.keys(withRole(change.leaves, "node"))), (pod) => scalable.has(pod));
+  const placement = placePods(facts, leaving, (pod) => scalable.has(pod));
   const keyOf = (pod: RoomPod): string => workloadKey(infrastructureOf(pod));
   const without = placement.unplaced.filter(({ pod }) => scalable.has(pod));
   const scalings = [...groupBy(without, ({ pod }) => keyOf(pod))].flatMap(([key, some]): Scaling[] => {

@@ -37,7 +37,7 @@ async function compile() {
     stdio: ["ignore", 2, 2],
   });
   if (status !== 0) return status ?? 1;
-  for (const file of ["tools/lock.mjs", "tools/quicker-sdk.cjs"])
+  for (const file of ["providers/remote/machine/process-lock.mjs", "tools/quicker-sdk.cjs"])
     copyFileSync(new URL(file, root), new URL(`dist/${file}`, root));
   chmodSync(new URL("dist/commands/cli.js", root), 0o755);
   writeFileSync(new URL("dist/licences.md", root), licences());

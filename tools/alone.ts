@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { locked } from "./lock.mjs";
+import { locked } from "../providers/remote/machine/process-lock.mjs";
 import { cacheFolder, stopSignal } from "./needs.ts";
 import { withProgress } from "./say.ts";
 

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { locked } from "./lock.mjs";
+import { locked } from "../providers/remote/machine/process-lock.mjs";
 
 export const packageRoot = fileURLToPath(new URL("..", import.meta.url));
 export const packagePrograms = join(packageRoot, "node_modules", ".bin");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { locked } from "../../tools/lock.mjs";
+import { locked } from "../../providers/remote/machine/process-lock.mjs";
 import {
   type MachineFacts,
   type Requirements,
@@ -91,7 +91,7 @@ suite("locked", () => {
   };
   test("processes take turns", () =>
     inLock(async (lock) => {
-      const module = new URL("../../tools/lock.mjs", import.meta.url).href;
+      const module = new URL("../../providers/remote/machine/process-lock.mjs", import.meta.url).href;
       const counter = `${lock}.counter`;
       writeFileSync(counter, "0");
       const program = `
@@ -108,7 +108,7 @@ suite("locked", () => {
     }));
   test("what a killed process held is taken over", () =>
     inLock(async (lock) => {
-      const module = new URL("../../tools/lock.mjs", import.meta.url).href;
+      const module = new URL("../../providers/remote/machine/process-lock.mjs", import.meta.url).href;
       const program = `import { locked } from ${JSON.stringify(module)};
         await locked(process.argv[1], () => process.kill(process.pid, "SIGKILL"));`;
       await assert.rejects(

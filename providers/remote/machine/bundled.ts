@@ -44,7 +44,7 @@ function keptBundle(entry: string, root: string): string | undefined {
 function hashOfSources(root: string): string {
   const sources = ["providers", "components"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".ts"))
+      .filter((name) => /\.(?:ts|mjs)$/.test(name))
       .map((name) => join(folder, name)),
   );
   const hash = createHash("sha256").update(root);

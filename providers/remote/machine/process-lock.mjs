@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-// JavaScript, because run.mjs needs it before there is a Node that understands types; lock.d.mts tells its types.
+// JavaScript, because run.mjs needs it before there is a Node that understands types; process-lock.d.mts has its types.
 
 /**
  * Runs `work` while no other process on this machine runs it under the same lock folder. Waits for the other one;

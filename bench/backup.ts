@@ -56,7 +56,6 @@ await main(async () => {
         archive: join(root, "here"),
         run,
         date: "20261124",
-        keep: 1,
         say: () => undefined,
         kind: "master",
         content: { paths: [tree], noted: [], packages: true },

@@ -1,34 +1,32 @@
 /** `backup`: takes a fresh set of the declared hosts, and changes nothing else. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
+import { pruneStep } from "../providers/archive/retention.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { Change, World } from "../providers/change/world.ts";
+import { planSnapshot } from "../providers/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/etcd-snapshot/resource.ts";
 import { type StepProgress, carryOutSteps } from "../providers/lifecycle/apply-carry-out.ts";
 import { changeFromInputs } from "../providers/lifecycle/change-from-inputs.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { hostsInService } from "../providers/master-backup/in-service.ts";
+import { planBackups } from "../providers/master-backup/plan.ts";
 import { masterBackup } from "../providers/master-backup/resource.ts";
 import { addressesOf, stayingMasters } from "../providers/openshift/host/roles.ts";
 import { countedNoun } from "../providers/pages/layout.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { showProgress, withProgress } from "../tools/say.ts";
-import { flagOption, stackOptions, withUsage } from "./command-line.ts";
-import { projectFolder } from "./project.ts";
-import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
+import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
+import { type StackOptions, openStack } from "./stack-settings.ts";
 
-export const backupCommandOptions = (words: readonly string[]): StackChoice & { readonly quiet: boolean } =>
-  withUsage("backup", () => {
-    const { values } = parseArgs({ args: [...words], options: { quiet: flagOption, ...stackOptions } });
-    return { quiet: values.quiet, stack: values.stack, configFile: values["config-file"] };
-  });
+export const backupCommandOptions = (words: readonly string[]): StackOptions =>
+  withUsage("backup", () => stackOptionsOf(parseArgs({ args: [...words], options: stackOptions }).values));
 
 export async function backupCommand(words: readonly string[]): Promise<number> {
   const options = backupCommandOptions(words);
-  const settings = await settingsOfStack(options, process.env);
-  process.chdir(projectFolder());
+  const settings = await openStack(options);
   const session = new Session(settings, "backup");
   try {
-    const set = `${session.date}-${session.run}`;
+    const { set } = session;
     const { done, troubles } = await (options.quiet
       ? takeSet(session, () => undefined)
       : withProgress(`taking the set ${set}`, () => takeSet(session, showProgress)));
@@ -57,23 +55,22 @@ async function takeSet(session: Session, say: (text: string) => void): Promise<{
   const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
   const context = { session, change, learnt: session.learnt, say: () => undefined };
   const note = (step: Step, took: string): void => say(`${step.host}: ${takenBy(step)}, ${took}`);
-  const failures = await Promise.all(
-    [masterBackup, etcdSnapshot].map(async ({ type, plan }) => {
-      try {
-        const steps = plan(world, change);
-        await carryOutSteps(
-          context,
-          { resource: type, steps, refused: () => undefined, begin: () => undefined, note },
-          progress,
-        );
-        session.record.ended(type, type === masterBackup.type ? missed[0] : undefined);
-        return [];
-      } catch (error) {
-        session.record.ended(type, error);
-        return [messageOf(error)];
-      }
-    }),
-  );
+  const carryOut = async (resource: string, plan: () => Step[]): Promise<string[]> => {
+    try {
+      const planned = { resource, steps: plan(), refused: () => undefined, begin: () => undefined, note };
+      await carryOutSteps(context, planned, progress);
+      session.record.ended(resource, resource === masterBackup.type ? missed[0] : undefined);
+      return [];
+    } catch (error) {
+      session.record.ended(resource, error);
+      return [messageOf(error)];
+    }
+  };
+  const failures = await Promise.all([
+    carryOut(masterBackup.type, () => planBackups(world, change)),
+    carryOut(etcdSnapshot.type, () => planSnapshot(world, change)),
+  ]);
+  failures.push(await carryOut("retention", () => [pruneStep(session.settings.backup)]));
   return { done: [...progress.done], troubles: [...new Set([...missed, ...failures.flat()])] };
 }
 

@@ -3,7 +3,8 @@
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/say.ts";
 import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withManualLine } from "./help.ts";
-import { wantsHelp } from "./pulumi-words.ts";
+import { enterFolder } from "./project.ts";
+import { takeOption, verbAt, wantsHelp } from "./pulumi-words.ts";
 
 type SubcommandRun = (words: readonly string[]) => Promise<number>;
 
@@ -44,12 +45,17 @@ function printText(text: string): number {
 }
 
 await main(async () => {
-  const [verb = "", ...words] = process.argv.slice(2);
-  const [topic = ""] = words;
-  const text = words.length === 0 ? texts[verb] : undefined;
+  const { value: folder, rest: typed } = takeOption(process.argv.slice(2), "--cwd", "-C");
+  if (folder !== undefined) enterFolder(folder);
+  const whole = typed.join(" ");
+  const text = Object.hasOwn(texts, whole) ? texts[whole] : undefined;
   if (text !== undefined) return printText(text());
+  // As with pulumi, options may come before the command.
+  const at = verbAt(typed);
+  const [verb = "", words] = [typed[at], typed.toSpliced(at, 1)];
+  const [topic = ""] = words;
   if (verb === "help" && isOwnCommand(topic)) return printText(helpOf(topic));
-  if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand([verb, ...words]);
+  if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(typed);
   if (wantsHelp(words)) return printText(helpOf(verb));
   const run = await commands[verb]();
   return withManualLine(verb, () => run(words));

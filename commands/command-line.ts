@@ -1,14 +1,32 @@
 /** What the commands share: their options, their output, and a question at the terminal. */
-import { writeFileSync } from "node:fs";
+import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
+import { errorCode } from "../providers/remote/host/errors.ts";
+import { expandHome } from "../providers/remote/machine/home.ts";
 import { manualLine } from "../providers/text/manual.ts";
 import { manualPlaceByCode } from "../providers/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { type OwnCommandName, usageOf } from "./help.ts";
+import type { StackOptions } from "./stack-settings.ts";
 
 export const textOption = { type: "string" } as const;
 export const flagOption = { type: "boolean", default: false } as const;
-export const stackOptions = { stack: textOption, "config-file": textOption };
+export const stackOption = { type: "string", short: "s" } as const;
+export const stackOptions = { stack: stackOption, "config-file": textOption, quiet: flagOption };
+
+/** An absolute path, so that it still leads there after `openStack` has changed the folder. */
+export const pathOption = (path: string | undefined): string | undefined =>
+  path === undefined ? undefined : resolve(expandHome(path));
+
+/** Pulumi also accepts `-s=prod`. */
+export const stackName = (value: string | undefined): string | undefined => value?.replace(/^=/, "");
+
+export const stackOptionsOf = (values: { stack?: string; "config-file"?: string; quiet: boolean }): StackOptions => ({
+  stack: stackName(values.stack),
+  configFile: pathOption(values["config-file"]),
+  quiet: values.quiet,
+});
 
 /** Runs a reader of options. @throws Refusal with its error, followed by the command's usage */
 export function withUsage<T>(command: OwnCommandName, read: () => T): T {
@@ -19,10 +37,31 @@ export function withUsage<T>(command: OwnCommandName, read: () => T): T {
   }
 }
 
-/** @param output the value of `--output` */
+const unwritableOutput = (output: string, error: unknown): Refusal =>
+  new Refusal(
+    "usage",
+    `cannot write ${output} (${errorCode(error)}): check that its folder exists, is writable and has free space`,
+  );
+
+/** Finds a wrong `--output` before the work is done whose result it would lose. @throws Refusal */
+export function requireWritable(output: string | undefined): void {
+  if (output === undefined) return;
+  try {
+    accessSync(existsSync(output) ? output : dirname(output), constants.W_OK);
+  } catch (error) {
+    throw unwritableOutput(output, error);
+  }
+}
+
+/** @param output the value of `--output` @throws Refusal when it cannot be written */
 export function printOrWrite(text: string, output: string | undefined): void {
   if (output === undefined) process.stdout.write(text);
-  else writeFileSync(output, text);
+  else
+    try {
+      writeFileSync(output, text);
+    } catch (error) {
+      throw unwritableOutput(output, error);
+    }
 }
 
 export const formOptions = { html: flagOption, json: flagOption, output: textOption };

@@ -1,31 +1,32 @@
 /** `drill`: boots a set of backups on this machine, closed off, and tells on one page what came up. */
-import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { openingBy } from "../providers/archive/remote/open-archive.ts";
-import { drillBackups } from "../providers/backup-drill/apply-drill.ts";
+import { type DrillOutcome, drillBackups } from "../providers/backup-drill/apply-drill.ts";
+import { type DrillReport, notTriedReport } from "../providers/backup-drill/report.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { withRole } from "../providers/openshift/host/roles.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { expandHome } from "../providers/remote/machine/home.ts";
 import { declaredHosts } from "../providers/settings.ts";
+import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { showProgress } from "../tools/say.ts";
 import {
   chosenForm,
   type DocumentForm,
   documentIn,
   endWithManualLine,
-  flagOption,
   formOptions,
+  pathOption,
   printOrWrite,
+  requireWritable,
   stackOptions,
+  stackOptionsOf,
   textOption,
   withUsage,
 } from "./command-line.ts";
-import { drillHtml, drillText } from "./documents/drill-page.ts";
-import { projectFolder } from "./project.ts";
-import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
+import { drillHtml, drillProblems, drillText } from "./documents/drill-page.ts";
+import { type StackOptions, openStack } from "./stack-settings.ts";
 
-interface DrillOptions extends StackChoice {
+interface DrillOptions extends StackOptions {
   /** A set's name, its run id, or one of its files. */
   readonly set: string | undefined;
   readonly master: string | undefined;
@@ -33,8 +34,6 @@ interface DrillOptions extends StackChoice {
   readonly programs: string | undefined;
   readonly form: DocumentForm;
   readonly output: string | undefined;
-  /** Nothing is printed unless it fails. */
-  readonly quiet: boolean;
 }
 
 export const drillOptions = (words: readonly string[]): DrillOptions =>
@@ -43,38 +42,50 @@ export const drillOptions = (words: readonly string[]): DrillOptions =>
       master: textOption,
       identity: textOption,
       programs: textOption,
-      quiet: flagOption,
       ...formOptions,
       ...stackOptions,
     };
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
     if (positionals.length > 1) throw new Error("one set at a time");
-    const [identity, programs, output] = [values.identity, values.programs, values.output].map(
-      (path) => path && resolve(expandHome(path)),
-    );
-    const { master, quiet, stack } = values;
     return {
       set: positionals[0],
-      master,
-      identity,
-      programs,
+      master: values.master,
+      identity: pathOption(values.identity),
+      programs: pathOption(values.programs),
       form: chosenForm(values),
-      output,
-      quiet,
-      stack,
-      configFile: values["config-file"],
+      output: pathOption(values.output),
+      ...stackOptionsOf(values),
     };
   });
 
 export async function drillCommand(words: readonly string[]): Promise<number> {
   const options = drillOptions(words);
-  const settings = await settingsOfStack(options, process.env);
-  process.chdir(projectFolder());
+  const { form, output, quiet } = options;
+  requireWritable(output);
+  const write = (report: DrillReport): void => {
+    // On a terminal, the refusal is all that there is to say about a drill that was not tried.
+    const prints = !quiet && (form !== "text" || report.result !== "not tried");
+    if (prints || output !== undefined)
+      printOrWrite(documentIn(form, report, { text: drillText, html: drillHtml }), output);
+  };
+  const { report, code = "drill-failed" } = await drillStack(options).catch((error: unknown) => {
+    // The page of an earlier night must not go on saying that the backup boots.
+    write(notTriedReport(new Date(), messageOf(error)));
+    throw error;
+  });
+  if (quiet || output !== undefined) process.stderr.write(drillProblems(report));
+  write(report);
+  if (report.result === "not tried") throw new Refusal(code, report.cause ?? "");
+  return report.result === "passed" ? 0 : endWithManualLine(form, "drill-failed");
+}
+
+async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
+  const settings = await openStack(options);
   const session = new Session(settings);
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.entries(withRole(declaredHosts(settings), role)).map(([name, address]) => session.host(name, address));
   try {
-    const report = await drillBackups({
+    return await drillBackups({
       archive: session.archive,
       set: options.set,
       master: options.master,
@@ -82,13 +93,8 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
       opening: openingBy(options.identity ?? settings.backup.identity),
       hosts: { master: hosts("master"), etcd: hosts("etcd") },
       say: options.quiet ? () => undefined : showProgress,
+      warn: (text) => session.pages.log.warn(text),
     });
-    const { output, quiet } = options;
-    if (!quiet || output !== undefined)
-      printOrWrite(documentIn(options.form, report, { text: drillText, html: drillHtml }), output);
-    if (report.result === "passed") return 0;
-    if (quiet || output !== undefined) process.stderr.write(drillText(report));
-    return endWithManualLine(options.form, "drill-failed");
   } finally {
     await session.close();
   }

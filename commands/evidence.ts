@@ -1,16 +1,18 @@
 /** What a run has left on this machine, gathered for its page. */
-import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import type { RecordedRun } from "../providers/remote/record/read.ts";
+import type { RunSummary } from "../providers/remote/record/read.ts";
 import { sha256Hex } from "../providers/text/sha256.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
-import { type JournalLines, linesOfRuns, proveRecord } from "./recorded-lines.ts";
+import { type JournalLines, linesOfRuns, proveRecord, withDetails } from "./recorded-lines.ts";
 
 export interface RecordSources {
   /** The transcript's lines, and the journals' for runs that only they have. */
-  readonly lines: readonly string[];
-  readonly runs: readonly RecordedRun[];
+  readonly lines: Iterable<string>;
+  readonly runs: readonly RunSummary[];
+  /** How many lines of the transcript are not ours, or not whole. */
+  readonly unread?: number;
   /** Folder of the backups. */
   readonly archive: string;
   /** When the hosts were asked. */
@@ -19,11 +21,11 @@ export interface RecordSources {
 
 /** The evidence of a run, with the unfinished runs for the same hosts right before it. */
 export function evidenceOf(
-  { lines, runs, archive, journals }: RecordSources,
-  chosen: RecordedRun,
-  isAlive: (run: RecordedRun) => boolean,
+  { lines, runs, unread = 0, archive, journals }: RecordSources,
+  chosen: RunSummary,
+  isAlive: (run: RunSummary) => boolean,
 ): RunEvidence {
-  const attempts: [RecordedRun, ...RecordedRun[]] = [chosen];
+  const attempts: [RunSummary, ...RunSummary[]] = [chosen];
   for (const run of runs.slice(0, runs.indexOf(chosen)).toReversed()) {
     if (run.begin?.only !== chosen.begin?.only) continue;
     // how one from the journals ended is not known
@@ -33,18 +35,20 @@ export function evidenceOf(
   }
   const runLines = linesOfRuns(lines, attempts);
   const inTranscript = attempts.filter(({ fromJournals }) => fromJournals === undefined);
+  const [first, ...later] = attempts;
   return {
-    runs: attempts,
+    runs: [withDetails(first, runLines), ...later.map((run) => withDetails(run, runLines))],
+    unread,
     isAlive,
     backups: attempts.flatMap(({ run }) => backupsOf(archive, run)),
     digest: { sha256: sha256Hex(runLines.join("\n")), lines: runLines.length },
-    proof: proveRecord(linesOfRuns(lines, inTranscript), journals),
+    proof: proveRecord(linesOfRuns(runLines, inTranscript), journals),
   };
 }
 
 /** A later attempt may have fewer nodes left to do, or more; the masters and members are the same. */
-function isSameRetirement({ begin: earlier }: RecordedRun, { begin: later }: RecordedRun): boolean {
-  const hosts = (begin: RecordedRun["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
+function isSameRetirement({ begin: earlier }: RunSummary, { begin: later }: RunSummary): boolean {
+  const hosts = (begin: RunSummary["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
   if (hosts(earlier) !== hosts(later) || String(earlier?.returns) !== String(later?.returns)) return false;
   const [was, now] = [earlier?.nodes ?? [], new Set(later?.nodes)];
   return hosts(later) !== "" || was.length + now.size === 0 || was.some((name) => now.has(name));
@@ -60,10 +64,8 @@ const backupManifest = z.object({
 
 /** A run's backups, found by the run's id in the names of their manifests. */
 function backupsOf(archive: string, run: string): RunBackup[] {
-  if (!existsSync(archive)) return [];
-  const folders = readdirSync(archive).filter((name) => statSync(join(archive, name)).isDirectory());
-  return folders.flatMap((folder) =>
-    readdirSync(join(archive, folder))
+  return entriesOf(archive).flatMap((folder) =>
+    entriesOf(join(archive, folder))
       .filter((name) => name.includes(run) && name.endsWith(".json"))
       .sort()
       .flatMap((name) => {
@@ -71,6 +73,15 @@ function backupsOf(archive: string, run: string): RunBackup[] {
         return manifest.success && manifest.data.run === run ? [manifest.data] : [];
       }),
   );
+}
+
+/** None for a file, a dangling link or a folder that cannot be read. */
+function entriesOf(folder: string): string[] {
+  try {
+    return readdirSync(folder);
+  } catch {
+    return [];
+  }
 }
 
 function jsonIn(path: string): unknown {

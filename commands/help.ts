@@ -14,7 +14,11 @@ interface CommandHelp {
   readonly manual: ManualPlace;
 }
 
-const whichStack = "[--stack <name> | --config-file <path>]";
+const whichStack = "[--stack <name> | --config-file <path>] [--cwd <folder>] [--quiet]";
+
+const stackHelp = `The stack is that of --config-file or --stack (-s), else of PULUMI_STACK, else
+the only one; \`stack select\` is ignored. It is named on stderr unless --quiet.
+--cwd (-C) runs the command in another folder.`;
 
 /** The commands of pulumi that the manual relies on. */
 export const helpOfPulumi = {
@@ -128,9 +132,9 @@ accept; 1 when something has to be mended first, or nothing could be asked.`,
   record: {
     what: "the runs that changed something, and their steps",
     usage: `[<run>] [--journals] [--commands] [--all]
-    [--html [--output <file>]]
-    [--archive <folder> | --stack <name> | --config-file <path>]`,
-    details: `  <run>       that run, step by step
+    [--html [--output <file>]] [--archive <folder>]
+    ${whichStack}`,
+    details: `  <run>       that run, step by step; also as <date>-<run>, as backups have it
   --commands  with the commands themselves
   --journals  compared with the hosts' journals; read from them, or from
               rsyslog's files, when the transcript is lost
@@ -144,17 +148,17 @@ Exit status: 1 when a line of the record was altered.`,
   },
   backup: {
     what: "take a fresh set of backups, and change nothing else",
-    usage: `[--quiet]\n    ${whichStack}`,
+    usage: whichStack,
     details: `  --quiet  print only what went wrong
 Exit status: 0 when every declared master and etcd are backed up; 1 when
 anything is missing: what could be taken, was.`,
-    example: "--quiet",
+    example: "--stack prod --quiet",
     manual: { page: "docs/backups.md" },
   },
   drill: {
     what: "boot the newest set of backups on this machine, closed off",
     usage: `[<set>] [--master <name>] [--identity <file>]
-    [--programs <folder>] [--html | --json] [--output <file>] [--quiet]
+    [--programs <folder>] [--html | --json] [--output <file>]
     ${whichStack}`,
     details: `  <set>       its name, its run or one of its files; by default the newest that
               has a snapshot, a master's archive and a member's /etc/etcd
@@ -163,7 +167,7 @@ anything is missing: what could be taken, was.`,
   --programs  a folder with oc, openshift, etcd and etcdctl; by default
               backup.programs. Programs that they start go into its libexec/,
               and are found in /programs/libexec
-  --quiet     print only a failure
+  --quiet     print only a failure, and newer sets that were skipped
 Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
     example: "--html --output drill.html",
     manual: { page: "docs/drill.md" },
@@ -211,11 +215,12 @@ function commandAsTyped(name: CommandName, words: string): string {
 export const usageOf = (name: CommandName): string => `usage: ${commandAsTyped(name, helpByName[name].usage)}`;
 
 export function helpOf(name: CommandName): string {
-  const { what, details, example, manual } = helpByName[name];
+  const { what, usage, details, example, manual } = helpByName[name];
   const parts = [
     `${name}: ${what}`,
     usageOf(name),
     details,
+    usage.includes(whichStack) ? stackHelp : undefined,
     `example: ${commandAsTyped(name, example)}`,
     manualLine(manual),
   ];

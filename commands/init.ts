@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { defaultInventory } from "../providers/ansible-inventory/look-default.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
-import { flagOption, textOption, withUsage } from "./command-line.ts";
+import { flagOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { findProjectSetup } from "./init/setup.ts";
 
@@ -21,10 +21,10 @@ interface InitOptions {
 
 const initOptions = (words: readonly string[]): InitOptions =>
   withUsage("init", () => {
-    const options = { inventory: textOption, stack: textOption, user: textOption, key: textOption, yes: flagOption };
+    const options = { inventory: textOption, stack: stackOption, user: textOption, key: textOption, yes: flagOption };
     const { values } = parseArgs({ args: [...words], options });
-    const { inventory = defaultInventory().path, stack = "prod", user, key, yes } = values;
-    return { inventory: resolve(inventory), stack, user, key, yes };
+    const { inventory = defaultInventory().path, user, key, yes } = values;
+    return { inventory: resolve(inventory), stack: stackName(values.stack) ?? "prod", user, key, yes };
   });
 
 export async function initCommand(words: readonly string[]): Promise<number> {

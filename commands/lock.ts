@@ -9,20 +9,20 @@ import { judgingMachine } from "../providers/remote/machine/process.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { escapeControls } from "../providers/text/quote.ts";
 import { messageOf } from "../providers/text/refusal.ts";
-import { stackOptions, withUsage } from "./command-line.ts";
-import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
+import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
+import { type StackOptions, openStack } from "./stack-settings.ts";
 
-export const lockOptions = (words: readonly string[]): StackChoice & { verb: "show" | "clear" } =>
+export const lockOptions = (words: readonly string[]): StackOptions & { verb: "show" | "clear" } =>
   withUsage("lock", () => {
     const { values, positionals } = parseArgs({ args: [...words], options: stackOptions, allowPositionals: true });
     const [verb, ...more] = positionals;
     if (more.length > 0 || (verb !== "show" && verb !== "clear")) throw new Error("show or clear?");
-    return { verb, stack: values.stack, configFile: values["config-file"] };
+    return { verb, ...stackOptionsOf(values) };
   });
 
 export async function lockCommand(words: readonly string[]): Promise<number> {
   const options = lockOptions(words);
-  const settings = await settingsOfStack(options, process.env);
+  const settings = await openStack(options);
   const connections = new Connections(settings.ssh);
   const hosts = Object.entries(settings.masters).map(([name, { address }]) =>
     connections.host({ name, address, logIn: ownLogInOf(settings, name) }),

@@ -5,7 +5,7 @@ import { ownCommand } from "../providers/text/own-command.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { askPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
-import { stackWords } from "./pulumi-words.ts";
+import { stackWords, takeOption } from "./pulumi-words.ts";
 
 /** The exported state in which every resource of ours loads the package; all else is as it was. */
 export function migratedState(text: string): { text: string; changed: number } {
@@ -26,7 +26,7 @@ export function migratedState(text: string): { text: string; changed: number } {
 
 export async function migrateCommand(words: readonly string[]): Promise<number> {
   const stack = stackWords(words);
-  if (words.length > stack.length) throw new Refusal("usage", usageOf("migrate"));
+  if (takeOption(words, "--stack", "-s").rest.length > 0) throw new Refusal("usage", usageOf("migrate"));
   const pulumi = (...args: readonly string[]): Promise<string> =>
     askPulumi([...args, ...stack]).catch((error: unknown) => {
       throw new Refusal("usage", `pulumi ${args.join(" ")} failed, and the state is as it was: ${messageOf(error)}`);

@@ -10,37 +10,55 @@ import { Refusal } from "../providers/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { withProgress } from "../tools/say.ts";
 import { readPlanFile, withPlanFile } from "./approved.ts";
-import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
+import {
+  flagOption,
+  pathOption,
+  printOrWrite,
+  requireWritable,
+  stackName,
+  stackOption,
+  textOption,
+  withUsage,
+} from "./command-line.ts";
 import { planHtml } from "./documents/plan-html.ts";
 import { planMarkdown } from "./documents/plan-markdown.ts";
 import { projectFolder } from "./project.ts";
+import type { StackChoice } from "./stack-file.ts";
 
-interface PlanOptions {
+interface PlanOptions extends StackChoice {
   readonly form: "html" | "markdown" | "json" | "schema";
   readonly output: string | undefined;
-  /** The options of pulumi that choose the stack. */
-  readonly stack: readonly string[];
 }
 
 export const planOptions = (words: readonly string[]): PlanOptions =>
   withUsage("plan", () => {
     const flags = { html: flagOption, markdown: flagOption, json: flagOption, schema: flagOption };
-    const { values } = parseArgs({ args: [...words], options: { ...flags, output: textOption, ...stackOptions } });
+    const options = { ...flags, output: textOption, stack: stackOption, "config-file": textOption };
+    const { values } = parseArgs({ args: [...words], options });
     const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
     if (forms.length > 1) throw new Error("one form at a time");
-    const stack = (["stack", "config-file"] as const).flatMap((name) => {
-      const value = values[name];
-      return value === undefined ? [] : [`--${name}`, value];
-    });
-    return { form: forms[0] ?? "markdown", output: values.output, stack };
+    return {
+      form: forms[0] ?? "markdown",
+      output: values.output,
+      stack: stackName(values.stack),
+      configFile: values["config-file"],
+    };
   });
 
 export async function planCommand(words: readonly string[]): Promise<number> {
-  const { form, output, stack } = planOptions(words);
-  const text = form === "schema" ? planSchemaText() : planText(await previewPlan(stack), form, stack);
-  printOrWrite(text, output);
+  const { form, output, stack, configFile } = planOptions(words);
+  requireWritable(output);
+  // The preview runs in the project's folder; the document shows the path as it was typed.
+  const previewed = stackArguments(stack, pathOption(configFile));
+  const shown = stackArguments(stack, configFile);
+  printOrWrite(form === "schema" ? planSchemaText() : planText(await previewPlan(previewed), form, shown), output);
   return 0;
 }
+
+const stackArguments = (stack: string | undefined, configFile: string | undefined): string[] => [
+  ...(stack === undefined ? [] : ["--stack", stack]),
+  ...(configFile === undefined ? [] : ["--config-file", configFile]),
+];
 
 const planSchemaText = (): string => `${JSON.stringify(z.toJSONSchema(planSchema), null, 2)}\n`;
 

@@ -1,5 +1,33 @@
-/** Where the stack's files are: the checkout, or the folder in which an installed package is used. */
-import { fileURLToPath } from "node:url";
-import { isCheckout } from "../providers/text/own-command.ts";
+/** Finds the project's folder: the checkout, or the folder in which an installed package is used. */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { isCheckout, programRoot } from "../providers/text/own-command.ts";
+import { Refusal } from "../providers/text/refusal.ts";
+import { errorCode } from "../providers/remote/host/errors.ts";
 
-export const projectFolder = (): string => (isCheckout ? fileURLToPath(new URL("..", import.meta.url)) : process.cwd());
+let isFolderNamed = false;
+
+/** Applies `--cwd`. @throws Refusal when the folder cannot be entered */
+export function enterFolder(folder: string): void {
+  try {
+    process.chdir(folder);
+  } catch (error) {
+    throw new Refusal("usage", `cannot change to the folder "${folder}" (${errorCode(error)}): check --cwd`);
+  }
+  isFolderNamed = true;
+}
+
+/** Where pulumi is started. A checkout is its own project, unless `--cwd` names another. */
+export const workingFolder = (): string => (isCheckout && !isFolderNamed ? programRoot : process.cwd());
+
+/** The names are tried in pulumi's order. */
+export const projectFileIn = (folder: string): string | undefined =>
+  ["json", "yaml", "yml"].map((ending) => join(folder, `Pulumi.${ending}`)).find((path) => existsSync(path));
+
+/** The nearest folder with a project file, as pulumi finds it; without one, the working folder. */
+export function projectFolder(): string {
+  for (let folder = workingFolder(); ; folder = dirname(folder)) {
+    if (projectFileIn(folder) !== undefined) return folder;
+    if (dirname(folder) === folder) return workingFolder();
+  }
+}

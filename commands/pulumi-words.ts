@@ -6,7 +6,7 @@ const updateVerbs = ["up", "update", "preview", "pre", "refresh", "destroy"];
 const optionsWithValue =
   /^(?:-[CsmcpQ]|--(?:cwd|stack|message|config|config-file|parallel|color|plan|save-plan|secrets-provider|target|exclude|exec-kind))$/;
 
-const verbAt = (words: readonly string[]): number =>
+export const verbAt = (words: readonly string[]): number =>
   words.findIndex((word, at) => !word.startsWith("-") && !optionsWithValue.test(words[at - 1] ?? ""));
 
 /** Without the options in front of the command. */
@@ -21,12 +21,31 @@ export const wantsHelp = (words: readonly string[]): boolean => hasOption(words,
 export const wantsMessage = (words: readonly string[]): boolean =>
   ["up", "update"].includes(words[verbAt(words)] ?? "") && !hasOption(words, "-m", "--message");
 
+/**
+ * Takes an option out of the words, in any of pulumi's spellings: `--stack a`, `--stack=a`, `-s a`, `-sa` and `-s=a`.
+ * The last one counts.
+ */
+export function takeOption(
+  words: readonly string[],
+  long: string,
+  short: string,
+): { value: string | undefined; rest: string[] } {
+  const joined = new RegExp(`^(?:${long}=|${short}=?)(.*)$`);
+  const [left, rest] = [[...words], [] as string[]];
+  let value: string | undefined;
+  for (let word = left.shift(); word !== undefined; word = left.shift()) {
+    if (word === long || word === short) value = left.shift() ?? "";
+    else if (joined.test(word)) value = word.replace(joined, "$1");
+    else if (word === "--") rest.push(word, ...left.splice(0));
+    else rest.push(word, ...left.splice(0, optionsWithValue.test(word) ? 1 : 0));
+  }
+  return { value, rest };
+}
+
 /** The stack that is named, as words for another command. */
 export function stackWords(words: readonly string[]): string[] {
-  const at = words.findIndex((word) => word === "-s" || word === "--stack");
-  const joined = words.find((word) => word.startsWith("--stack="));
-  if (joined !== undefined) return [joined];
-  return at < 0 ? [] : ["--stack", words[at + 1] ?? ""];
+  const { value } = takeOption(words, "--stack", "-s");
+  return value === undefined ? [] : ["--stack", value];
 }
 
 /** Without `--run-program`, a refresh uses the last update's SSH settings and ignores a changed key or address. */

@@ -5,12 +5,13 @@ import { join } from "node:path";
 import { askPulumi, pulumiProgram } from "../tools/engine.ts";
 import { main } from "../tools/say.ts";
 import { type CommandName, helpOf, helpOfPulumi, withManualLine } from "./help.ts";
-import { projectFolder } from "./project.ts";
+import { workingFolder } from "./project.ts";
 import { fromVerb, messageFor, readableWords, stackWords, wantsHelp, wantsMessage } from "./pulumi-words.ts";
 
 /** Replaces this process by pulumi; where that is not possible, runs it and returns its exit status. */
 export async function pulumiCommand(words: readonly string[]): Promise<number> {
-  const explained = wantsHelp(words) ? explainedCommand(words) : undefined;
+  const about = words[0] === "help" ? words.slice(1) : wantsHelp(words) ? words : [];
+  const explained = explainedCommand(about);
   if (explained !== undefined) {
     // ours comes last: pulumi's own help is longer than a screen
     const code = await runInProject(words, {});
@@ -37,9 +38,9 @@ function explainedCommand(words: readonly string[]): CommandName | undefined {
   return (Object.keys(helpOfPulumi) as CommandName[]).find((name) => typed.startsWith(`${name} `));
 }
 
-/** In the project's folder, with what makes screen and history readable. */
+/** In the working folder, with what makes screen and history readable. */
 async function preparedWords(words: readonly string[]): Promise<string[]> {
-  process.chdir(projectFolder());
+  process.chdir(workingFolder());
   return readableWords(words, wantsMessage(words) ? await messageOfRun(words) : undefined);
 }
 

@@ -4,31 +4,41 @@ import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { expandHome } from "../providers/remote/machine/home.ts";
-import { type RecordedRun, readRecord } from "../providers/remote/record/read.ts";
+import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
 import { runStory, runTable } from "../providers/remote/record/show.ts";
 import { transcriptIn } from "../providers/remote/record/transcript.ts";
 import type { Settings } from "../providers/settings.ts";
 import { ownCommand } from "../providers/text/own-command.ts";
+import { escapeControls } from "../providers/text/quote.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { flagOption, printOrWrite, stackOptions, textOption, withUsage } from "./command-line.ts";
+import {
+  flagOption,
+  pathOption,
+  printOrWrite,
+  requireWritable,
+  stackOptions,
+  stackOptionsOf,
+  textOption,
+  withUsage,
+} from "./command-line.ts";
 import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
-import { projectFolder } from "./project.ts";
 import {
   linesOfRuns,
-  mostRead,
   proveRecord,
   readJournals,
   runsOnlyInJournals,
-  transcriptLines,
+  unreadInWords,
+  withDetails,
 } from "./recorded-lines.ts";
-import { type StackChoice, passphraseVariable, settingsOfStack } from "./stack-settings.ts";
+import { type StackOptions, passphraseVariable, openStack } from "./stack-settings.ts";
+import { transcriptLines } from "./transcript-file.ts";
 
 /** Runs that are listed, and lines that are printed of one, without --all. */
 const mostRuns = 50;
 const mostLines = 2000;
 
-interface RecordOptions extends StackChoice {
+interface RecordOptions extends StackOptions {
   readonly run: string | undefined;
   readonly commands: boolean;
   readonly all: boolean;
@@ -47,25 +57,24 @@ export const recordOptions = (words: readonly string[]): RecordOptions =>
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
     if (positionals.length > 1) throw new Error("one run at a time");
     if (values.output !== undefined && !values.html) throw new Error("--output goes with --html");
-    const { "config-file": configFile, archive, stack, output, ...flags } = values;
-    return { run: positionals[0], ...flags, output, archive, stack, configFile };
+    const { commands, all, html, journals } = values;
+    const paths = { output: pathOption(values.output), archive: pathOption(values.archive) };
+    return { run: positionals[0], commands, all, html, journals, ...paths, ...stackOptionsOf(values) };
   });
 
 /** Where the transcript is; and the stack's settings, where they are needed. */
 async function archiveAndSettings(
   options: RecordOptions,
 ): Promise<{ archive: string; settings: Settings | undefined }> {
-  if (options.archive !== undefined && !options.journals)
-    return { archive: resolve(options.archive), settings: undefined };
+  if (options.archive !== undefined && !options.journals) return { archive: options.archive, settings: undefined };
   // the passphrase is for logging in
   const environment = options.journals ? process.env : { [passphraseVariable]: "none" };
-  const settings = await settingsOfStack(options, environment);
-  const configured = resolve(projectFolder(), expandHome(settings.backup.archive));
-  return { archive: options.archive === undefined ? configured : resolve(options.archive), settings };
+  const settings = await openStack(options, environment);
+  return { archive: options.archive ?? resolve(expandHome(settings.backup.archive)), settings };
 }
 
 /** The run's process exists, and is not a later one with the same pid. */
-function isRunAlive({ begin }: RecordedRun): boolean {
+function isRunAlive({ begin }: RunSummary): boolean {
   if (begin?.machine !== hostname()) return false;
   const since = statSync(`/proc/${begin.pid}`, { throwIfNoEntry: false })?.ctimeMs;
   return since !== undefined && since <= Date.parse(begin.at);
@@ -73,50 +82,73 @@ function isRunAlive({ begin }: RecordedRun): boolean {
 
 export async function showRecordCommand(words: readonly string[]): Promise<number> {
   const options = recordOptions(words);
+  requireWritable(options.output);
   const { archive, settings } = await archiveAndSettings(options);
   const path = transcriptIn(archive);
-  const { lines, cut } = transcriptLines(path);
-  const { runs, unread } = readRecord(lines);
-  const journals = settings && options.journals ? await readJournals(settings, options.run ?? "") : undefined;
-  const others = journals && runsOnlyInJournals(runs, journals);
-  const all = [...(others?.runs ?? []), ...runs];
-  if (all.length === 0 && journals === undefined && unread === 0) {
-    console.log(`there is no record yet: no run has changed anything (${path})`);
-    return 0;
-  }
-  const chosen = options.run === undefined ? undefined : findRun(all, options.run);
+  const transcript = transcriptLines(path);
+  if (transcript === undefined && options.archive !== undefined && !options.journals)
+    throw new Refusal("usage", `there is no record ${path}: check the folder that --archive names`);
+  const lines = transcript ?? [];
+  const { runs, unread } = summarizeRecord(lines);
+  const wanted = options.run === undefined ? "" : (findRun(runs, options.run)?.run ?? options.run);
+  const journals = settings && options.journals ? await readJournals(settings, wanted) : undefined;
+  const others = journals === undefined ? { runs: [], lines: [] } : runsOnlyInJournals(runs, journals);
+  const all = [...others.runs, ...runs];
+  if (all.length === 0 && unread > 0)
+    throw new Refusal(
+      "usage",
+      `ALTERED: none of the ${unread} lines of ${path} can be read; --journals reads the hosts' copies`,
+    );
+  const sources = { lines: bothOf(others.lines, lines), runs: all, unread, archive, journals };
+  const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
   if (options.html) {
-    const sources = { lines: [...(others?.lines ?? []), ...lines], runs: all, archive, journals };
     const newest = runs.findLast(({ begin }) => begin?.only === undefined) ?? all.at(-1);
     return writeRunPage(sources, chosen ?? newest, options.output);
   }
-  for (const line of chosen === undefined ? newestRuns(all, options) : linesOfRun(chosen, options)) console.log(line);
-  if (unread > 0) console.log(`${unread} lines are cut short, or not ours`);
-  if (cut) console.log(`only the last ${mostRead / 2 ** 20} MiB of ${path} were read`);
-  const proof = proveRecord(chosen === undefined ? lines : linesOfRuns(lines, [chosen]), journals);
-  for (const line of proof.lines) console.log(line);
+  if (all.length === 0 && journals === undefined) {
+    console.log(`there is no record yet: no run has changed anything (${path})`);
+    return 0;
+  }
+  const own = chosen === undefined ? [] : linesOfRuns(sources.lines, [chosen]);
+  const shown = chosen === undefined ? newestRuns(all, options) : linesOfRun(withDetails(chosen, own), options);
+  for (const line of shown) console.log(line);
+  const proof = proveRecord(chosen === undefined ? lines : chosen.fromJournals ? [] : own, journals);
+  for (const line of [...unreadInWords(unread), ...proof.lines]) console.log(line);
   return proof.good ? 0 : 1;
 }
 
+const bothOf = (first: Iterable<string>, second: Iterable<string>): Iterable<string> => ({
+  *[Symbol.iterator]() {
+    yield* first;
+    yield* second;
+  },
+});
+
 /** A run as a page for an auditor. */
-function writeRunPage(sources: RecordSources, run: RecordedRun | undefined, output: string | undefined): number {
+function writeRunPage(sources: RecordSources, run: RunSummary | undefined, output: string | undefined): number {
   if (run === undefined) throw new Refusal("usage", "there is no run in the record");
   const evidence = evidenceOf(sources, run, isRunAlive);
   printOrWrite(recordHtml(evidence), output);
-  return evidence.proof.good ? 0 : 1;
+  if (evidence.proof.good) return 0;
+  for (const line of evidence.proof.lines) console.error(line);
+  return 1;
 }
 
-function newestRuns(runs: readonly RecordedRun[], { all }: RecordOptions): string[] {
+function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string[] {
   const newest = all ? runs : runs.slice(-mostRuns);
   const more = runs.length - newest.length;
   return [...(more === 0 ? [] : [`${more} earlier runs (--all shows them)`]), ...runTable(newest, isRunAlive)];
 }
 
-/** The newest run whose id is, or begins with, what was named. @throws Refusal when there is none */
-function findRun(runs: readonly RecordedRun[], name: string): RecordedRun {
-  const run = runs.findLast((candidate) => candidate.run.startsWith(name));
-  if (run !== undefined) return run;
-  throw new Refusal("usage", `there is no run ${name} in the record; \`${ownCommand("record")}\` lists them`);
+/** The newest run whose id begins with the name; or else whose date and id do, as in the names of its backups. */
+const findRun = (runs: readonly RunSummary[], name: string): RunSummary | undefined =>
+  runs.findLast(({ run }) => run.startsWith(name)) ?? runs.findLast(({ dated }) => dated.startsWith(name));
+
+function refuseUnknownRun(name: string): never {
+  throw new Refusal(
+    "usage",
+    `there is no run ${escapeControls(name)} in the record; \`${ownCommand("record")}\` lists them`,
+  );
 }
 
 function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterable<string> {

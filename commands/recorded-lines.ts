@@ -1,18 +1,16 @@
 /** The lines of the record: those of this machine, and those that the hosts' journals have. */
-import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { ownLogInOf } from "../providers/change/log-ins.ts";
 import { addressesOf } from "../providers/openshift/host/roles.ts";
 import { askHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
-import { brokenSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
+import { checkSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { type RecordedRun, readRecord } from "../providers/remote/record/read.ts";
+import { type RecordedRun, type RunSummary, parseRecordLines, readRecord } from "../providers/remote/record/read.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { type Settings, declaredHosts } from "../providers/settings.ts";
-import { escapeControls } from "../providers/text/quote.ts";
+import { escapeControls, firstOfList } from "../providers/text/quote.ts";
 
-/** Bytes that are read of the transcript, and of each journal: the newest. */
-export const mostRead = 64 * 2 ** 20;
+/** Bytes that are read of each journal: the newest. */
 const mostOfJournal = 4 * 2 ** 20;
 
 /** Hosts that are asked at the same time. */
@@ -20,22 +18,6 @@ const atOnce = 20;
 
 /** The most differences that are listed. */
 const mostDifferences = 10;
-
-/** The end of the file; a line that begins before it is left out. Without a file there are none. */
-export function transcriptLines(path: string): { lines: string[]; cut: boolean } {
-  if (statSync(path, { throwIfNoEntry: false }) === undefined) return { lines: [], cut: false };
-  const file = openSync(path, "r");
-  try {
-    const { size } = fstatSync(file);
-    const from = Math.max(0, size - mostRead);
-    const bytes = Buffer.alloc(size - from);
-    const read = readSync(file, bytes, 0, bytes.length, from);
-    const lines = bytes.toString("utf8", 0, read).split("\n");
-    return { lines: from === 0 ? lines : lines.slice(1), cut: from > 0 };
-  } finally {
-    closeSync(file);
-  }
-}
 
 export interface JournalLines {
   /** Host → its lines. */
@@ -66,15 +48,25 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
   return { lines, silent };
 }
 
-/** Lines of these runs. */
-export function linesOfRuns(lines: readonly string[], runs: readonly RecordedRun[]): string[] {
-  const ids = new Set(runs.map(({ run }) => run));
-  return lines.filter((line) => ids.has(/"run":"([^"]*)"/.exec(line)?.[1] ?? ""));
+/** The lines of these runs, with those that name one of them and are not whole. */
+export function linesOfRuns(lines: Iterable<string>, runs: readonly RunSummary[]): string[] {
+  const [ids, datedIds] = [new Set(runs.map(({ run }) => run)), new Set(runs.map(({ dated }) => dated))];
+  const own: string[] = [];
+  for (const line of parseRecordLines(lines))
+    if ("dated" in line ? datedIds.has(line.dated) : ids.has(/"run":"([^"]*)"/.exec(line.text)?.[1] ?? ""))
+      own.push(line.text);
+  return own;
 }
+
+/** A run with every step and command. */
+export const withDetails = (summary: RunSummary, lines: readonly string[]): RecordedRun => ({
+  ...(readRecord(linesOfRuns(lines, [summary])).runs[0] as RecordedRun),
+  ...summary,
+});
 
 /** Runs that only the journals have, with their lines; a line begins with its time, so sorting orders them. */
 export function runsOnlyInJournals(
-  known: readonly RecordedRun[],
+  known: readonly RunSummary[],
   journals: JournalLines,
 ): { runs: RecordedRun[]; lines: string[] } {
   const there = new Set(known.map(({ run }) => run));
@@ -88,18 +80,18 @@ export function runsOnlyInJournals(
 /** Whether the record is as it was written, in words; `good`: nothing speaks against it. */
 export interface RecordProof {
   readonly good: boolean;
-  /** Its lines have seals: those of an earlier version have none. */
+  /** Its runs have seals: those of 0.1.0 have none. */
   readonly sealed: boolean;
   readonly lines: readonly string[];
 }
 
 /** @param lines of the transcript @param journals when they were asked */
-export function proveRecord(lines: readonly string[], journals?: JournalLines): RecordProof {
-  const broken = brokenSeals(lines);
+export function proveRecord(lines: Iterable<string>, journals?: JournalLines): RecordProof {
+  const { broken, unsealed, sealed } = checkSeals(lines);
   const { same, others } =
     journals === undefined ? { same: 0, others: [] } : compareWithJournals(lines, journals.lines);
   return {
-    sealed: lines.some((line) => line.includes('"after":"')),
+    sealed: sealed > 0 && unsealed.length === 0,
     good: broken.length === 0 && others.length === 0,
     lines: [
       ...limitedList("ALTERED: the record is not as it was written; lines were changed, taken out or added", broken),
@@ -107,6 +99,7 @@ export function proveRecord(lines: readonly string[], journals?: JournalLines): 
         "DIFFERENT: the journals of the hosts have what the record does not have, or has otherwise",
         others,
       ),
+      ...(unsealed.length === 0 ? [] : [unsealedInWords(unsealed)]),
       ...(journals === undefined ? [] : [sameInWords(same, journals)]),
       ...Object.entries(journals?.silent ?? {}).map(
         ([host, why]) => `the journal of ${host} could not be read: ${escapeControls(why.split("\n")[0] ?? "")}`,
@@ -114,6 +107,12 @@ export function proveRecord(lines: readonly string[], journals?: JournalLines): 
     ],
   };
 }
+
+const unsealedInWords = (runs: readonly string[]): string =>
+  `${firstOfList(runs, 3)} ${runs.length === 1 ? "has" : "have"} no seals, like all runs before 0.2.0: changes cannot be detected`;
+
+export const unreadInWords = (unread: number): string[] =>
+  unread === 0 ? [] : [`${unread} lines are cut short, or not ours`];
 
 function sameInWords(same: number, { lines }: JournalLines): string {
   const some = Object.values(lines).filter((journal) => journal.length > 0).length;

@@ -23,11 +23,18 @@ import type { Settings } from "../providers/settings.ts";
 import { escapeControls } from "../providers/text/quote.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { withProgress } from "../tools/say.ts";
-import { askToConfirm, flagOption, stackOptions, textOption, withUsage } from "./command-line.ts";
-import { projectFolder } from "./project.ts";
-import { type StackChoice, settingsOfStack } from "./stack-settings.ts";
+import {
+  askToConfirm,
+  flagOption,
+  pathOption,
+  stackOptions,
+  stackOptionsOf,
+  textOption,
+  withUsage,
+} from "./command-line.ts";
+import { type StackOptions, openStack } from "./stack-settings.ts";
 
-interface RestoreOptions extends StackChoice {
+interface RestoreOptions extends StackOptions {
   readonly host: string;
   readonly from: string;
   readonly files: readonly string[];
@@ -49,17 +56,18 @@ export const restoreOptions = (words: readonly string[]): RestoreOptions =>
     // `--files a b c`: what follows it without a dash belongs to it
     const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
     if (positionals.length > 0 && values.files.length === 0) throw new Error(`what is ${positionals[0] ?? ""}?`);
-    const { host, from, address, sha256, stack } = values;
+    const { host, address, sha256 } = values;
+    const from = pathOption(values.from);
     if (host === undefined || from === undefined) throw new Error("--host and --from are needed");
     if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256)) throw new Error("--sha256 takes 64 hexadecimal digits");
-    const named = { host, from, address, sha256, stack, configFile: values["config-file"] };
+    const named = { host, from, address, sha256, ...stackOptionsOf(values) };
     const flags = { list: values.list, yes: values.yes, skipLinks: values["skip-links"] };
     return { ...named, ...flags, otherMachine: values["other-machine"], files: [...values.files, ...positionals] };
   });
 
 export async function restoreCommand(words: readonly string[]): Promise<number> {
   const options = restoreOptions(words);
-  const settings = await settingsOfStack(options, process.env);
+  const settings = await openStack(options);
   const address = options.address ?? (settings.masters[options.host] ?? settings.etcd.hosts[options.host])?.address;
   if (address === undefined)
     throw new Refusal(
@@ -98,7 +106,7 @@ async function restoreOnHost(
   const asks = changes.length > 0 && !options.yes && process.stdin.isTTY;
   if (asks && !(await askToConfirm(`Put these ${changes.length} back on ${host.name}?`))) return 1;
   const { folder } = backupPlace("master", host.name, { directory, run, date: run.slice(0, 8) });
-  const record = new RunRecord(resolve(projectFolder(), expandHome(settings.backup.archive)), run);
+  const record = new RunRecord(resolve(expandHome(settings.backup.archive)), run);
   record.prepare();
   const lock = await lockAll([host], run);
   connections.guardBy((decided) => lock.guard(decided));

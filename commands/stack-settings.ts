@@ -1,61 +1,16 @@
 /** The stack's configuration for commands that run without the engine, checked as the program checks it. */
-import { existsSync, readFileSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import { parse } from "yaml";
 import { filterKeys, mapValues } from "../providers/collections.ts";
-import {
-  type Settings,
-  checkSettings,
-  configuredValue,
-  settingKeys,
-  settingsFrom,
-  unknownKeys,
-} from "../providers/settings.ts";
+import { type Settings, checkSettings, configuredValue, settingKeys, settingsFrom } from "../providers/settings.ts";
+import { escapeControls } from "../providers/text/quote.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { askPulumi } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
+import { type StackChoice, chooseStack, readProject, readStackConfig } from "./stack-file.ts";
+import { isYamlMapping } from "./yaml-file.ts";
 
-export interface StackChoice {
-  /** Name of the stack. */
-  readonly stack?: string | undefined;
-  /** Or its file. */
-  readonly configFile?: string | undefined;
-}
-
-const example = "prod";
-
-/**
- * The file: the one named, or the only one of the checkout besides the example's.
- * @throws Refusal when it is not clear which
- */
-export function stackFile(folder: string, choice: StackChoice): string {
-  const file =
-    choice.configFile ??
-    (choice.stack === undefined ? onlyStackFile(folder) : join(folder, `Pulumi.${choice.stack}.yaml`));
-  if (!existsSync(file))
-    throw new Refusal(
-      "settings",
-      `there is no configuration ${file}; name the stack with --stack, or its file with --config-file`,
-    );
-  return file;
-}
-
-function onlyStackFile(folder: string): string {
-  const stacks = readdirSync(folder).flatMap((name) => /^Pulumi\.(.+)\.yaml$/.exec(name)?.[1] ?? []);
-  const others = stacks.filter((stack) => stack !== example);
-  const [stack = example, ...more] = others;
-  if (more.length > 0)
-    throw new Refusal("settings", `there are several stacks (${others.join(", ")}): name one with --stack`);
-  return join(folder, `Pulumi.${stack}.yaml`);
-}
-
-/** What the file sets. @throws Refusal for a key that nothing reads */
-export function readStackConfig(file: string): Record<string, unknown> {
-  const { config = {} } = (parse(readFileSync(file, "utf8")) ?? {}) as { config?: Record<string, unknown> };
-  const unknown = unknownKeys(Object.keys(config));
-  if (unknown.length > 0)
-    throw new Refusal("settings", `${file}: there is no key openshift-masters:${unknown.join(", ")}`);
-  return config;
+export interface StackOptions extends StackChoice {
+  /** The stack is not named on stderr. */
+  readonly quiet: boolean;
 }
 
 /**
@@ -93,27 +48,33 @@ function withPassphrase(ssh: unknown, environment: Readonly<Record<string, strin
 }
 
 function withoutEnvironments(loadBalancers: unknown): unknown {
-  const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
-  if (!isObject(loadBalancers) || Array.isArray(loadBalancers)) return loadBalancers;
-  return mapValues(loadBalancers as Record<string, unknown>, (entry) =>
-    isObject(entry) && "kind" in entry && entry.kind === "command"
-      ? filterKeys({ ...entry }, (key) => key !== "environment")
-      : entry,
+  if (!isYamlMapping(loadBalancers)) return loadBalancers;
+  return mapValues(loadBalancers, (entry) =>
+    isYamlMapping(entry) && entry["kind"] === "command" ? filterKeys(entry, (key) => key !== "environment") : entry,
   );
 }
 
-/** The settings of a stack. */
-type EnvironmentVariables = Readonly<Record<string, string | undefined>>;
-
-/** The settings in the stack's file; if a program sets them itself, those in the state. @throws Refusal */
-export async function settingsOfStack(choice: StackChoice, environment: EnvironmentVariables): Promise<Settings> {
-  const file = stackFile(projectFolder(), choice);
-  const config = readStackConfig(file);
+/**
+ * Chooses the stack, names it on stderr, and changes to the project's folder, against which its relative paths are
+ * resolved. Resolve the paths of the command line before this.
+ * @returns the settings in the stack's file; if a program sets them itself, those in the state
+ * @throws Refusal
+ */
+export async function openStack(options: StackOptions, environment = process.env): Promise<Settings> {
+  const folder = projectFolder();
+  const project = readProject(folder);
+  const { name = "", file } = chooseStack(project, options, process.env["PULUMI_STACK"]);
+  if (!options.quiet) console.error(escapeControls(name === "" ? `Stack: ${file}` : `Stack: ${name} (${file})`));
+  const config = readStackConfig(file, project);
+  process.chdir(folder);
+  // The record takes the names from there, as it does under the engine.
+  Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
   if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
-  const stack = choice.stack ?? /Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? "";
   const refusal = (why: string): Refusal => new Refusal("settings", `${file} has no openshift-masters:masters, ${why}`);
-  const words = ["stack", "export", "--show-secrets", "--stack", stack];
-  const state = await askPulumi(words, projectFolder()).catch((error: unknown) => {
+  // Without a name, pulumi would export the selected stack.
+  if (name === "") throw refusal("and no stack is named whose state has them: add --stack");
+  const words = ["stack", "export", "--show-secrets", "--stack", name];
+  const state = await askPulumi(words).catch((error: unknown) => {
     throw refusal(`and its state cannot be read: ${messageOf(error)}`);
   });
   const settings = settingsInState(state);

@@ -1,7 +1,7 @@
 /** The stack's configuration, checked before any resource is made. */
 import * as pulumi from "@pulumi/pulumi";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
-import { type Settings, misspeltKeys, settingKeys, settingsFrom, unknownKeys } from "../providers/settings.ts";
+import { type Settings, refuseUnreadKeys, settingKeys, settingsFrom, unknownKeys } from "../providers/settings.ts";
 import { manualLine, type ManualPlace } from "../providers/text/manual.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";
@@ -18,23 +18,13 @@ export function stackSettings(given: ControlPlaneSettings): {
   settings: Settings;
   read: (key: string) => string | undefined;
 } {
-  const keys = Object.keys(pulumi.runtime.allConfig());
-  const wrong = misspeltKeys(keys);
-  if (wrong.length > 0)
-    throw refusal(
-      `nothing reads ${wrong.join(", ")}: the keys of this program begin with openshift-masters:, not otherwise`,
-    );
-  const unknown = unknownKeys(keys);
-  if (unknown.length > 0)
-    throw refusal(
-      `there is no key ${unknown.map((key) => `openshift-masters:${key}`).join(", ")}; there are ${settingKeys.join(", ")}`,
-    );
+  checked(() => refuseUnreadKeys(Object.keys(pulumi.runtime.allConfig())));
   const unread = unknownKeys(Object.keys(given).map((key) => `openshift-masters:${key}`));
   if (unread.length > 0)
     throw refusal(`ControlPlane has no setting ${unread.join(", ")}; there are ${settingKeys.join(", ")}`);
   const config = new pulumi.Config("openshift-masters");
   const read = readerOf(given, (key) => config.get(key));
-  const settings = checked(read);
+  const settings = checked(() => settingsFrom(read));
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.hopeless === true)
     throw refusal(
@@ -46,9 +36,9 @@ export function stackSettings(given: ControlPlaneSettings): {
   return { settings, read };
 }
 
-function checked(read: (key: string) => string | undefined): Settings {
+function checked<T>(check: () => T): T {
   try {
-    return settingsFrom(read);
+    return check();
   } catch (error) {
     if (error instanceof Refusal) throw refusal(error.message);
     throw error;

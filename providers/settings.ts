@@ -11,6 +11,7 @@ import {
   asMasters,
   withoutEtcdRole,
 } from "./openshift/host/roles.ts";
+import { escapeControls } from "./text/quote.ts";
 import { Refusal } from "./text/refusal.ts";
 
 const label = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
@@ -256,6 +257,19 @@ export const misspeltKeys = (keys: readonly string[]): string[] =>
     return isNearly && (settingKeys as readonly string[]).includes(name);
   });
 
+/** @param keys all keys of a stack, with their namespaces @throws Refusal for one that would be ignored silently */
+export function refuseUnreadKeys(keys: readonly string[]): void {
+  const misspelt = misspeltKeys(keys);
+  if (misspelt.length > 0)
+    throw new Refusal(
+      "settings",
+      `nothing reads ${misspelt.join(", ")}: the keys of this program begin with openshift-masters:, not otherwise`,
+    );
+  const unknown = unknownKeys(keys).map((key) => `openshift-masters:${shownKey(key)}`);
+  if (unknown.length > 0)
+    throw new Refusal("settings", `there is no key ${unknown.join(", ")}; there are ${settingKeys.join(", ")}`);
+}
+
 /** Parses a value as JSON; anything else stays text, so that a refusal can quote it. */
 export function configuredValue(text: string | undefined): unknown {
   if (text === undefined || text === "") return undefined;
@@ -302,7 +316,7 @@ function complaint(issue: Issue, given: unknown): string[] {
   }
   const where = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
   if (issue.code === "unrecognized_keys")
-    return issue.keys.map((key) => `${where}${where.endsWith(":") ? "" : "."}${key}: there is no such key`);
+    return issue.keys.map((key) => `${where}${where.endsWith(":") ? "" : "."}${shownKey(key)}: there is no such key`);
   const got = issue.path.some(isSecret) ? "" : `, got ${shownValue(valueAt(given, issue.path))}`;
   const inner = issue.code === "invalid_key" ? issue.issues.map((cause) => cause.message).join(", ") : issue.message;
   return [`${where}: ${inner}${issue.code === "invalid_key" ? `, got ${shownValue(issue.path.at(-1))}` : got}`];
@@ -318,9 +332,15 @@ const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
 /** Values below these keys never appear in a message. */
 const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
 
+/** With a colon or a space missing, YAML reads a key and its value as one key. */
+const shownKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
+
+/** A typo can also move a secret into the text of another value. */
+const secretInText = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
+
 function shownValue(value: unknown): string {
   const masked = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
-  const json = value === undefined ? "nothing" : JSON.stringify(value, masked);
+  const json = value === undefined ? "nothing" : JSON.stringify(value, masked).replace(secretInText, " (not shown)");
   return json.length > 80 ? `${json.slice(0, 80)}…` : json;
 }
 

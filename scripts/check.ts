@@ -17,7 +17,6 @@ const acceptedWarnings = {
   SC2046: "a list of words is to become words",
   SC2050: "a value that was composed is compared",
   SC2209: "a word that is also a command",
-  SC2010: "the names that are searched are our own",
   SC3045: "`ulimit -c` and `-d`: bash and dash have them",
 };
 

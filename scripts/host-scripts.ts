@@ -1,7 +1,13 @@
 /** Every script that the program composes for hosts, with sample values, for shellcheck, dash and bash. */
 import { masterContent, prepareScript, streamScript } from "../providers/archive/archive-script.ts";
-import { backupPlace, namePattern } from "../providers/archive/names.ts";
-import { discardScript, sealScript, verifyScript } from "../providers/archive/shell.ts";
+import { backupPlace } from "../providers/archive/names.ts";
+import {
+  discardScript,
+  listBackupsScript,
+  removeBackupsScript,
+  sealScript,
+  verifyScript,
+} from "../providers/archive/shell.ts";
 import {
   apiStartScript,
   etcdStartScript,
@@ -170,11 +176,9 @@ export const hostScripts = (): Record<string, string> => ({
     remove: ["/etc/a.before-110000-abcdef"],
   }),
   restartAloneScript: restartAloneScript(["docker.service"]),
-  sealScript: sealScript({
-    place: backupPlace("master", sampleHost, sampleRun),
-    keep: 7,
-    pattern: namePattern("master", sampleHost),
-  }),
+  sealScript: sealScript(backupPlace("master", sampleHost, sampleRun)),
+  listBackupsScript: listBackupsScript(`/backup/${sampleHost}`),
+  removeBackupsScript: removeBackupsScript([backupPlace("master", sampleHost, sampleRun).path]),
   setAsideScript: setAsideScript({ from: "/var/lib/etcd/member", to: "/var/lib/etcd/old", manifest: "/etc/etcd.yaml" }),
   snapshotScript: snapshotScript(backupPlace("etcd-snapshot", sampleHost, sampleRun), {
     via: "host",

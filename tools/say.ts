@@ -93,16 +93,31 @@ export const withProgress: <T>(
 
 /**
  * The last thing a script does: runs `work` and turns what it throws into an exit code. An error meant for people
- * (`MissingRequirement`, `Failed`, a refusal) is its sentence; any other is a defect of ours and keeps its stack trace.
+ * (`MissingRequirement`, `Failed`, a refusal) or a failed system call is one sentence; any other error is a defect of
+ * ours and keeps its stack trace.
  */
 export async function main(work: () => Promise<number | undefined>): Promise<void> {
+  process.stdout.on("error", outputFailed);
+  // A run must not stop half-way because nobody reads its progress.
+  process.stderr.on("error", () => undefined);
   try {
-    process.exitCode = (await work()) ?? 0;
+    const code = (await work()) ?? 0;
+    process.exitCode ||= code;
   } catch (error) {
-    const forPeople = error instanceof Error && error.name !== "Error" && !(error.name in globalThis);
-    process.stderr.write(
-      `${forPeople ? error.message : error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
-    );
+    process.stderr.write(`${errorInWords(error)}\n`);
     process.exitCode = 1;
   }
+}
+
+/** A closed pipe is not an error: `head` has read enough. */
+function outputFailed(error: NodeJS.ErrnoException): void {
+  if (error.code === "EPIPE") return;
+  process.stderr.write(`cannot write the output (${error.message})\n`);
+  process.exitCode = 1;
+}
+
+function errorInWords(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const forPeople = "syscall" in error || (error.name !== "Error" && !(error.name in globalThis));
+  return forPeople ? error.message : (error.stack ?? error.message);
 }

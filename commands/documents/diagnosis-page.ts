@@ -1,4 +1,5 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
+import { isInFuture } from "../../providers/archive/sets.ts";
 import type { DrillSummary } from "../../providers/backup-drill/report.ts";
 import {
   countedNoun,
@@ -47,20 +48,27 @@ function daysUntil(made: string, end: string | undefined): string {
   const left = daysBetween(made, end);
   return left < 0 ? "ended" : left > 90 ? end.slice(0, 10) : `${left} days left`;
 }
-const ageOf = (made: string, at: string | undefined): string =>
-  at === undefined ? "none here" : daysBetween(at, made) === 0 ? "today" : `${daysBetween(at, made)} days old`;
 
-/** When a backup was last booted, and a failure since. */
+function ageOf(made: string, at: string | undefined): string {
+  if (at === undefined) return "none here";
+  if (isInFuture(Date.parse(at), Date.parse(made))) return "future date";
+  const days = daysBetween(at, made);
+  return days <= 0 ? "today" : `${countedNoun(days, "day")} old`;
+}
+
+/** When a backup was last booted, and what went wrong since. */
 function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
-  const { passed, failed } = drills;
+  const { passed, failed, notTried, damaged } = drills;
   const told = ({ at, set, says }: DrillSummary): string => {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${countedNoun(daysBetween(at, made), "day")} ago`;
-    return `${minuteInUtc(at)}${ago}, the set ${set}: ${says}`;
+    return `${minuteInUtc(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${says}`;
   };
+  const never = damaged === undefined ? `never here: \`${ownCommand("drill")}\` tries it` : `unknown: ${damaged}`;
   return [
+    ...(notTried === undefined ? [] : [`NOT TRIED ${told(notTried)}`]),
     ...(failed === undefined ? [] : [`FAILED ${told(failed)}`]),
-    passed === undefined ? `never here: \`${ownCommand("drill")}\` tries it` : told(passed),
+    passed === undefined ? never : told(passed),
   ];
 }
 

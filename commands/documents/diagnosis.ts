@@ -27,7 +27,7 @@ const hostSchema = z.object({
   etcd: textSchema.describe("`leads`, `member`, `none`, or what was seen"),
   pools: z.record(textSchema, z.enum(["up", "not up", "not there", "unknown"])).describe("By load balancer"),
   certificateEnds: textSchema.optional().describe("ISO 8601: the first that does, of those that etcd and the API need"),
-  backup: textSchema.optional().describe("ISO 8601: the newest copy on this machine"),
+  backup: textSchema.optional().describe("ISO 8601: the newest complete set on this machine that contains it"),
 });
 const answerSchema = z.object({
   name: textSchema,
@@ -109,7 +109,7 @@ function retirementSeconds(
   return outlineOf({ world, change, before, parts, notes: [], left: [], secondsOf }).seconds;
 }
 
-/** @param backups newest copies on this machine: host → milliseconds since the epoch */
+/** @param backups the newest complete sets on this machine: host → milliseconds since the epoch */
 export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
   const members = etcdNow(world, change) ?? [];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {

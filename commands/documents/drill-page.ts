@@ -1,4 +1,5 @@
 /** What a drill found, for people: on a terminal, and as a page of one file. */
+import { isInFuture } from "../../providers/archive/sets.ts";
 import type { BootedSet, DrillReport } from "../../providers/backup-drill/report.ts";
 import { groupBy } from "../../providers/collections.ts";
 import { countedNoun, dashedItems, daysBetween, labelledItems, minuteInUtc } from "../../providers/pages/layout.ts";
@@ -9,12 +10,15 @@ import { backupsTable } from "./record-html.ts";
 
 type LabelledLines = readonly [label: string, lines: readonly string[]];
 
-const titleOf = ({ set, booted }: DrillReport): string =>
-  booted === undefined
+function titleOf({ set, result, booted }: DrillReport): string {
+  if (result === "not tried") return set === "" ? "The drill was NOT TRIED" : `The backup ${set} was NOT TRIED`;
+  return booted === undefined
     ? `The backup ${set} does NOT boot`
-    : `The backup ${set} boots: ready after ${formatDuration(booted.seconds)}`;
+    : `The backup ${set} boots: ready after ${formatDuration(booted.seconds, "estimate")}`;
+}
 
 function ageInWords(from: string, to: string): string {
+  if (isInFuture(Date.parse(from), Date.parse(to))) return "which is in the future";
   const hours = Math.floor((Date.parse(to) - Date.parse(from)) / 3_600_000);
   if (hours < 1) return "less than an hour ago";
   return `${hours < 48 ? countedNoun(hours, "hour") : `${Math.floor(hours / 24)} days`} ago`;
@@ -97,9 +101,17 @@ export function drillText(report: DrillReport): string {
   return `${[titleOf(report), "", ...facts, ...(details ?? [])].map((line) => escapeControls(line)).join("\n")}\n`;
 }
 
+/** What has to reach cron's mail, since nobody may read the page. */
+export function drillProblems(report: DrillReport): string {
+  if (report.result === "failed") return drillText(report);
+  return report.passedOver.length === 0
+    ? ""
+    : `Warning: newer sets were skipped: ${firstOfList(report.passedOver, 3)}\n`;
+}
+
 export function drillHtml(report: DrillReport): string {
   const { booted, made, files } = report;
-  const facts = [["tried", [minuteInUtc(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
+  const facts = [["date", [minuteInUtc(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
     lines.map(
       (line) =>
         html`<tr>

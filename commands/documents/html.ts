@@ -1,4 +1,5 @@
 /** HTML in which every value is text, and a page of one file: nothing is loaded, nothing runs. */
+import { escapeControls } from "../../providers/text/quote.ts";
 
 /** Made by `html` alone. */
 export class Markup {
@@ -20,7 +21,8 @@ const entities: Readonly<Record<string, string>> = {
   '"': "&quot;",
   "'": "&#39;",
 };
-const escapeHtml = (text: string): string => text.replaceAll(/[&<>"']/g, (char) => entities[char] ?? char);
+const escapeHtml = (text: string): string =>
+  escapeControls(text, true).replaceAll(/[&<>"']/g, (char) => entities[char] ?? char);
 
 /** Markup as it is written, with its values escaped: html`<p>${text}</p>`. */
 export const html = (parts: TemplateStringsArray, ...values: readonly MarkupValue[]): Markup =>

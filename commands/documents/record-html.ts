@@ -3,7 +3,7 @@ import { shortNames } from "../../providers/pages/layout.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
 import { whoLeaves, whoRan } from "../../providers/remote/record/show.ts";
 import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
-import type { RecordProof } from "../recorded-lines.ts";
+import { type RecordProof, unreadInWords } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 /** A copy that a run has taken, as its manifest tells. */
@@ -23,6 +23,8 @@ export interface RunEvidence {
   readonly digest: { readonly sha256: string; readonly lines: number };
   /** Whether these lines are as they were written, in words. */
   readonly proof: RecordProof;
+  /** How many lines of the whole transcript are not ours, or not whole. */
+  readonly unread: number;
 }
 
 const time = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
@@ -31,7 +33,7 @@ const list = (names: readonly string[] = []): string => (names.length === 0 ? "n
 /** A journal has a long list as one text. */
 const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
 
-export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidence): string {
+export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: RunEvidence): string {
   const last = runs[runs.length - 1] ?? runs[0];
   const leaves = last.begin?.leaves ?? [];
   const members = (last.begin?.members ?? []).map((name) => `the etcd member of ${name}`);
@@ -51,7 +53,8 @@ export function recordHtml({ runs, isAlive, backups, digest, proof }: RunEvidenc
       another one if a line was altered since.
       ${proof.good && proof.sealed ? "Each line seals the one before it in its run, and no seal is broken." : emptyMarkup}
     </p>
-    ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}`;
+    ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}
+    ${unreadInWords(unread).map((text) => html`<p>In the whole record, ${text}.</p>`)}`;
   return htmlPage(title, body);
 }
 

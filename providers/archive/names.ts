@@ -53,8 +53,8 @@ export function backupPlace(kind: BackupKind, hostName: string, run: BackupRun, 
 const endingOf = (kind: BackupKind): BackupEnding => (kind === "etcd-snapshot" ? "db" : "tar.gz");
 
 /**
- * A POSIX extended regular expression (the host's `grep -xE` and ours) for the names of finished backups of a kind and
- * host, as this program makes them: what has another name is somebody else's and is never counted or removed.
+ * A regular expression for the names of finished backups of a kind and host, as this program makes them. A file with
+ * another name is somebody else's, and is never counted or removed.
  */
 export function namePattern(kind: BackupKind, hostName: string): string {
   const ending = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";

@@ -9,13 +9,15 @@ export interface ListedBackup {
   readonly host: string;
   /** `20261124-213301-a1b2c3`. */
   readonly set: string;
-  /** Its path on this machine. */
+  /** Its path, on the machine where it was listed. */
   readonly archive: string;
 }
 
-export interface BackupSet {
+export interface BackupSet<T extends ListedBackup = ListedBackup> {
   readonly name: string;
-  readonly files: readonly ListedBackup[];
+  readonly files: readonly T[];
+  /** It is dated in the future. */
+  readonly isAhead: boolean;
 }
 
 const backupKinds = ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const satisfies readonly BackupKind[];
@@ -29,11 +31,30 @@ export const backupsAmong = (names: readonly string[], folder: string, host: str
       .map((name) => ({ kind, host, set: backupRunIn(name), archive: `${folder}/${name}` }));
   });
 
-/** The newest first. */
-export const backupSetsOf = (files: readonly ListedBackup[]): BackupSet[] =>
-  [...groupBy(files, ({ set }) => set)]
-    .map(([name, some]) => ({ name, files: some }))
+/** When a set's run began, in milliseconds since the epoch. */
+export function timeOfSet(name: string): number {
+  const digits = (from: number, length = 2): number => Number(name.slice(from, from + length));
+  return Date.UTC(digits(0, 4), digits(4) - 1, digits(6), digits(9), digits(11), digits(13));
+}
+
+/** Milliseconds by which the clocks of two machines that share backups may differ. */
+const clockTolerance = 3_600_000;
+
+export const isInFuture = (time: number, now: number): boolean => time > now + clockTolerance;
+
+/** Backups with a future date come last: a clock was wrong, and they would otherwise hide every later backup. */
+export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number, now: number): T[] =>
+  items.toSorted(
+    (a, b) => Number(isInFuture(timeOf(a), now)) - Number(isInFuture(timeOf(b), now)) || timeOf(b) - timeOf(a),
+  );
+
+/** In the order of `newestFirst`. */
+export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
+  const sets = [...groupBy(files, ({ set }) => set)]
+    .map(([name, some]) => ({ name, files: some, isAhead: isInFuture(timeOfSet(name), now) }))
     .sort((a, b) => (a.name < b.name ? 1 : -1));
+  return newestFirst(sets, ({ name }) => timeOfSet(name), now);
+}
 
 const neededToBoot = {
   "etcd-snapshot": "snapshot of etcd",
@@ -42,16 +63,19 @@ const neededToBoot = {
 } as const;
 
 /** What a set lacks to be booted, in words; empty for a complete one. */
-const gapsIn = ({ files }: BackupSet): string =>
+const gapsIn = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(neededToBoot)
     .flatMap(([kind, words]) => (files.some((file) => file.kind === kind) ? [] : `no ${words}`))
     .join(", ");
+
+/** A cluster can be started from it. It may lack a host that was down. */
+export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => gapsIn(set) === "";
 
 /**
  * The newest complete set, or the named one.
  * @param sets the newest first
  * @param named a set's name, its run id, or one of its files
- * @returns the set, and a sentence for each newer one that is not complete
+ * @returns the set, and a sentence for each newer one that is incomplete or dated in the future
  * @throws Refusal when there is none
  */
 export function chooseBackupSet(
@@ -62,11 +86,14 @@ export function chooseBackupSet(
   const isNamed = ({ name }: BackupSet): boolean =>
     [name, name.slice(9)].includes(backupRunIn(named ?? "") || (named ?? ""));
   const candidates = named === undefined ? sets : sets.filter(isNamed);
-  const at = candidates.findIndex((set) => gapsIn(set) === "");
+  const at = candidates.findIndex(isCompleteSet);
   const incomplete = (at < 0 ? candidates : candidates.slice(0, at)).map((set) => `${set.name} has ${gapsIn(set)}`);
   const set = candidates[at];
-  if (set !== undefined) return { set, passedOver: incomplete };
-  const complete = sets.filter((other) => gapsIn(other) === "").map(({ name }) => name);
+  const ahead = candidates
+    .slice(at + 1)
+    .flatMap(({ name, isAhead }) => (isAhead ? `${name} is dated in the future` : []));
+  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isAhead ? [] : ahead)] };
+  const complete = sets.filter(isCompleteSet).map(({ name }) => name);
   const wanted = named === undefined ? "complete set of backups" : `complete set "${escapeControls(named)}"`;
   const seen = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;
   const remedy =

@@ -80,35 +80,27 @@ landed=yes`;
 export const countsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries" "$files"
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 
-export interface SealOptions {
-  readonly place: BackupPlace;
-  /** Backups of this kind and host that stay, this one included. */
-  readonly keep: number;
-  /** Matches the names of finished backups; see `namePattern`. */
-  readonly pattern: string;
-}
-
 /** Brings $part to the host's disk and reads it back: prints its `bytes` and `sha256`. */
 export const verifyScript = (place: BackupPlace): string =>
   [resumeShell(place), sh`[ -f "$part" ] && [ ! -L "$part" ] || die "$part is not there any more"`, hashShell].join(
     "\n",
   );
 
-/**
- * Gives $part its final name, after `verifyScript` has shown that it is what was copied, and removes the oldest
- * finished backups of its kind beyond `keep`. Prints `sealed`, and `removed <name>` for each.
- */
-export const sealScript = (options: SealOptions): string =>
+/** Gives $part its final name, after `verifyScript` has shown that it is what was copied. */
+export const sealScript = (place: BackupPlace): string =>
   [
-    resumeShell(options.place),
+    resumeShell(place),
     flushShell,
-    sh`mv -fT -- "$part" ${options.place.path} || die "$part cannot be renamed"
+    sh`mv -fT -- "$part" ${place.path} || die "$part cannot be renamed"
 landed=yes; rm -rf -- "$work"
-flush "$folder" "$folder/.."
-echo sealed
-cd -- "$folder" && ls -1 | grep -xE ${options.pattern} | sed 's/^\\(.*\\)\\(-[0-9]\\{8\\}-[0-9]\\{6\\}-[0-9a-f]\\{6\\}\\)\\(.*\\)$/\\2 \\1\\2\\3/' | sort -r | tail -n +${options.keep + 1} | cut -d ' ' -f 2 |
-  while IFS= read -r old; do rm -f -- "$old" && echo "removed $old"; done`,
+flush "$folder" "$folder/.."`,
   ].join("\n");
+
+/** Prints the size and name of each file in a host's backup folder, with a NUL after each. */
+export const listBackupsScript = (folder: string): string =>
+  sh`find ${folder} -mindepth 1 -maxdepth 1 -type f -printf '%s %f\\0'`;
+
+export const removeBackupsScript = (paths: readonly string[]): string => sh`rm -f -- ${paths}`;
 
 /** Removes what is there of a backup that was not finished. */
 export const discardScript = (place: BackupPlace): string => sh`rm -rf -- ${place.work} ${place.part}`;

@@ -1,6 +1,6 @@
 /** Boots a member of etcd and a master's API from their backups, in the closed room, and counts what the API serves. */
 import { freemem } from "node:os";
-import { type DecryptionOptions, isGzipped, openArchive } from "../archive/remote/open-archive.ts";
+import { type DecryptionOptions, isGzipped } from "../archive/remote/open-archive.ts";
 import { sumOf } from "../collections.ts";
 import { lastWordsIn } from "../master-config/last-words.ts";
 import { parseCount } from "../openshift/etcd/answers.ts";
@@ -23,7 +23,7 @@ import {
   withPrograms,
 } from "./boot-scripts.ts";
 import { type MasterBoot, type MemberBoot, networkOfBoot } from "./boot-settings.ts";
-import type { OpenedArchive, ProvedBackup } from "./look-set.ts";
+import { type OpenedArchive, type ProvedBackup, openProvedBackup } from "./look-set.ts";
 import { type CountedObjects, countingSeconds, objectsProbe, parseObjects, unreadKinds } from "./objects.ts";
 import { drillProgramNames } from "./programs.ts";
 
@@ -117,7 +117,7 @@ async function unpackArchives(sandbox: Sandbox, { master, member, opening }: Boo
     requireDone(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
       what: `unpacking ${backup.archive}`,
       deadline: secondsFor(120, backup),
-      data: await openArchive(backup.archive, opening),
+      data: await openProvedBackup(backup, opening),
     });
   await unpack(master.backup);
   await unpack(member.backup, ["/etc/etcd"]);
@@ -128,7 +128,7 @@ async function unpackArchives(sandbox: Sandbox, { master, member, opening }: Boo
 async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> {
   const { master, member, memberUrl, snapshot } = order;
   const deadline = secondsFor(120, snapshot);
-  const data = await openArchive(snapshot.archive, order.opening);
+  const data = await openProvedBackup(snapshot, order.opening);
   await requireDone(sandbox, snapshotRestoreScript(member, snapshot.bytes), {
     what: `restoring ${snapshot.archive}`,
     deadline,

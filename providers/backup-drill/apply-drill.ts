@@ -1,4 +1,5 @@
 /** A drill: chooses a set of backups, proves it, boots it, and compares it with the cluster of today. */
+import { existsSync, lstatSync } from "node:fs";
 import type { DecryptionOptions } from "../archive/remote/open-archive.ts";
 import { storedBackups } from "../archive/remote/stored-sets.ts";
 import { type BackupSet, backupSetsOf, chooseBackupSet } from "../archive/sets.ts";
@@ -25,6 +26,13 @@ export interface DrillOrder extends ProgramSources {
   /** A folder of programs, in place of the hosts' own. */
   readonly programs?: string | undefined;
   readonly opening: DecryptionOptions;
+  readonly warn: (text: string) => void;
+}
+
+export interface DrillOutcome {
+  readonly report: DrillReport;
+  /** Why it did not pass; it leads to the place in the manual. */
+  readonly code?: RefusalCode;
 }
 
 /** Refusals that say nothing about the backups: the drill could not be tried. */
@@ -32,29 +40,49 @@ const notTried: readonly RefusalCode[] = ["drill-impossible", "backup-identity",
 
 /**
  * Only reads on the hosts. Its result is kept for the doctor.
- * @returns a report that says "failed", with the cause, when the backups are at fault
- * @throws Refusal when it cannot be tried
+ * @returns a report that says "failed" when the backups are at fault, and "not tried" for any other cause
  */
-export async function drillBackups(order: DrillOrder): Promise<DrillReport> {
-  const sets = backupSetsOf(await storedBackups(order.archive));
-  const { set, passedOver } = chooseBackupSet(sets, order.archive, order.set);
+export async function drillBackups(order: DrillOrder): Promise<DrillOutcome> {
+  const outcome = await chooseAndBoot(order);
+  // A mistyped name says nothing about the nightly drill.
+  const isMistyped = outcome.code === "no-backup" && (order.set ?? order.master) !== undefined;
+  // Backups on a read-only medium are booted all the same.
+  if (!isMistyped && existsSync(order.archive))
+    await keepDrill(order.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
+      order.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
+    );
+  return outcome;
+}
+
+async function chooseAndBoot(order: DrillOrder): Promise<DrillOutcome> {
+  let chosen: { set: BackupSet; passedOver: string[] } | undefined;
   const proved: ProvedBackup[] = [];
-  let outcome: Pick<DrillReport, "result" | "cause" | "booted">;
+  const report = (outcome: Pick<DrillReport, "result" | "cause" | "booted">): DrillReport => ({
+    format: 1,
+    made: new Date().toISOString(),
+    set: chosen?.set.name ?? "",
+    ...outcome,
+    passedOver: chosen?.passedOver ?? [],
+    files: proved.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
+  });
   try {
-    order.say(`proving the ${set.files.length} files of the set ${set.name}`);
+    chosen = chooseBackupSet(backupSetsOf(await storedBackups(order.archive), Date.now()), order.archive, order.set);
+    const { set } = chosen;
+    order.say(`verifying the ${set.files.length} files of the set ${set.name}`);
     for (const file of set.files) proved.push(await proveBackup(file));
-    outcome = { result: "passed", booted: await bootSet(order, set, proved) };
+    return { report: report({ result: "passed", booted: await bootSet(order, set, proved) }) };
   } catch (error) {
-    if (!(error instanceof Refusal) || notTried.includes(error.code)) throw error;
-    outcome = { result: "failed", cause: error.message };
+    const removed = chosen?.set.files.find(
+      ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
+    );
+    if (removed !== undefined) {
+      const cause = `${removed.archive} was removed during the drill, perhaps by a newer backup: run the drill again`;
+      return { report: report({ result: "not tried", cause }), code: "no-backup" };
+    }
+    if (!(error instanceof Refusal)) throw error;
+    const result = notTried.includes(error.code) ? "not tried" : "failed";
+    return { report: report({ result, cause: error.message }), code: error.code };
   }
-  const files = proved.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes }));
-  const report = { format: 1 as const, made: new Date().toISOString(), set: set.name, ...outcome, passedOver, files };
-  // backups on a medium that cannot be written are booted all the same
-  await keepDrill(order.archive, drillSummaryOf(report)).catch((error: unknown) =>
-    order.say(`the doctor will not know of this drill: ${messageOf(error)}`),
-  );
-  return report;
 }
 
 async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly ProvedBackup[]): Promise<BootedSet> {

@@ -15,17 +15,18 @@ export async function applyDrill(context: StepContext, step: Step<"drill">): Pro
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.keys(withRole(change.stays, role)).map((name) => hostOfChange(context, name));
-  const drill = drillSummaryOf(
-    await drillBackups({
-      archive: session.archive,
-      set: `${session.date}-${session.run}`,
-      master: step.master,
-      programs: change.settings.backup.programs,
-      opening: { identity: (await session.encryption())?.ownIdentity },
-      hosts: { master: hosts("master"), etcd: hosts("etcd") },
-      say,
-    }),
-  );
+  const { report, code = "drill-failed" } = await drillBackups({
+    archive: session.archive,
+    set: session.set,
+    master: step.master,
+    programs: change.settings.backup.programs,
+    opening: { identity: (await session.encryption())?.ownIdentity },
+    hosts: { master: hosts("master"), etcd: hosts("etcd") },
+    say,
+    warn: (text) => session.pages.log.warn(text),
+  });
+  const drill = drillSummaryOf(report);
+  if (drill.result === "not tried") throw new Refusal(code, drill.says);
   if (drill.result === "failed") throw new Refusal("drill-failed", `the set ${drill.set} does not boot: ${drill.says}`);
   session.record.booted(step.host, `the set ${drill.set}: ${drill.says}`);
   say(drill.says);

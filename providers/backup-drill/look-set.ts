@@ -1,8 +1,10 @@
 /** Proves the files of a set against their manifests, and reads what a boot has to know out of its archives. */
+import { stat } from "node:fs/promises";
+import { Readable } from "node:stream";
 import { z } from "zod";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
 import { hashFile, manifestPath, readManifest } from "../archive/remote/local-archive.ts";
-import { type DecryptionOptions, plainTar } from "../archive/remote/open-archive.ts";
+import { type DecryptionOptions, openArchive, plainTar } from "../archive/remote/open-archive.ts";
 import { storedFileSchema } from "../archive/remote/stored-sets.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import type { ListedBackup } from "../archive/sets.ts";
@@ -29,12 +31,31 @@ export async function proveBackup(file: ListedBackup): Promise<ProvedBackup> {
   const { data } = drillManifest.safeParse(await readManifest(file.archive));
   if (data === undefined)
     throw damaged(file.archive, `its manifest ${manifestPath(file.archive)} is missing or cannot be read`);
-  const { sha256 } = data.stored ?? data;
-  const found = await hashFile(file.archive).catch((error: unknown) => {
+  const { sha256, bytes } = data.stored ?? data;
+  const [found, { size }] = await Promise.all([hashFile(file.archive), stat(file.archive)]).catch((error: unknown) => {
     throw damaged(file.archive, `it cannot be read (${messageOf(error)})`);
   });
   if (found !== sha256) throw damaged(file.archive, `its sha256 is ${found}, and was ${sha256} when it was taken`);
+  if (size !== bytes) throw damaged(file.archive, `it has ${size} bytes, and its manifest says ${bytes}`);
   return { ...data, ...file };
+}
+
+/** Its plain bytes. The stream fails unless they are as many as the manifest says, since a boot waits for that many. */
+export async function openProvedBackup(
+  { archive, bytes }: ProvedBackup,
+  opening: DecryptionOptions,
+): Promise<Readable> {
+  const plain = await openArchive(archive, opening);
+  async function* counted(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let read = 0;
+    for await (const chunk of source) {
+      read += chunk.length;
+      if (read > bytes) break;
+      yield chunk;
+    }
+    if (read !== bytes) throw damaged(archive, `its content does not have the ${bytes} bytes that its manifest says`);
+  }
+  return Readable.from(counted(plain), { objectMode: false });
 }
 
 export interface OpenedArchive {

@@ -37,19 +37,29 @@ export const drillSchema = z
   .object({
     format: z.literal(1),
     made: words,
-    result: z.enum(["passed", "failed"]),
-    set: words,
-    passedOver: sentences.describe("Newer sets that are not complete"),
+    result: z.enum(["passed", "failed", "not tried"]).describe("`not tried` says nothing about the backups"),
+    set: words.describe("Empty if the drill ended before it chose one"),
+    passedOver: sentences.describe("Newer sets that are incomplete or dated in the future"),
     files: z
       .array(z.object({ host: words, archive: words, sha256: words, bytes: z.number() }))
       .describe("Those that were proved"),
-    cause: words.optional().describe("Why it failed"),
+    cause: words.optional().describe("Why it failed, or was not tried"),
     booted: bootedSchema.optional(),
   })
   .describe("What `openshift-masters drill` found");
 
 export type DrillReport = z.infer<typeof drillSchema>;
 export type BootedSet = z.infer<typeof bootedSchema>;
+
+export const notTriedReport = (made: Date, cause: string): DrillReport => ({
+  format: 1,
+  made: made.toISOString(),
+  result: "not tried",
+  set: "",
+  passedOver: [],
+  files: [],
+  cause,
+});
 
 /** A drill in short: for the record, the state and the doctor. */
 export const drillSummarySchema = z.object({

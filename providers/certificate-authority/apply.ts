@@ -4,7 +4,7 @@ import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
-import { isUnaltered } from "../archive/remote/archived-authority.ts";
+import { isUnaltered } from "../archive/remote/local-archive.ts";
 import { isGzipped, openArchive, openingBy } from "../archive/remote/open-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";

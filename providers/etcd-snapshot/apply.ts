@@ -3,14 +3,12 @@
  * by its content, never by an exit status. On the host only the backup folder changes.
  */
 import { createHash } from "node:crypto";
-import { join } from "node:path";
 import { type Readable, PassThrough } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { linesByWord, parseSizeAndHash } from "../archive/archive-script.ts";
 import { type BackupPlace, backupPlace } from "../archive/names.ts";
 import { fetchBackup } from "../archive/remote/fetch.ts";
 import { type ArrivedFile, megabytes } from "../archive/remote/receive.ts";
-import { removeOldBackups } from "../archive/remote/retention.ts";
 import { orDiscard, parseAnswer } from "../archive/remote/verify-copy.ts";
 import type { DrillSummary } from "../backup-drill/report.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
@@ -101,13 +99,6 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
-  await removeOldBackups(
-    join(options.archive, host.name),
-    host.name,
-    ["etcd-snapshot", "etcd-v2"],
-    options.keep,
-    options.say,
-  );
   options.say(`${host.name}: ${record.archive} is verified`);
   return record;
 }

@@ -4,11 +4,13 @@
  * stands for it; delete forgets. With `backup.drill` the set is booted too. Nothing behind it runs when any check fails.
  */
 import { lostBackups } from "../archive/remote/local-archive.ts";
+import { pruneStep } from "../archive/retention.ts";
 import { applyDrill } from "../backup-drill/apply.ts";
 import type { Step } from "../change/step.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { type BackupRecord, withLaterArchives } from "../master-backup/apply.ts";
 import { hostsInBrief } from "../pages/outline.ts";
+import { applyPrune } from "./apply-prune.ts";
 import { type SnapshotRecord, applySnapshot } from "./apply.ts";
 import { orLaterSnapshot } from "./look.ts";
 import { planSnapshot } from "./plan.ts";
@@ -22,7 +24,7 @@ export const etcdSnapshot = {
   outputs: ["snapshot", "configs"],
   list: "masters",
   also: ["stamp", "drill"],
-  plan: planSnapshot,
+  plan: (world, change) => [...planSnapshot(world, change), pruneStep(change.settings.backup)],
   brief: (steps, _world, change) => {
     const from = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
     const booted = steps.flatMap((step) =>
@@ -34,7 +36,11 @@ export const etcdSnapshot = {
     };
   },
   always: true,
-  actions: { snapshot: { apply: applySnapshot, changes: "nothing" }, drill: { apply: applyDrill, changes: "nothing" } },
+  actions: {
+    snapshot: { apply: applySnapshot, changes: "nothing" },
+    drill: { apply: applyDrill, changes: "nothing" },
+    prune: { apply: applyPrune, changes: "nothing" },
+  },
   remember: (records, before) => ({
     snapshot: snapshotAmong(records) ?? before["snapshot"],
     configs: {

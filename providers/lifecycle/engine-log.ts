@@ -11,6 +11,7 @@ export class EngineLog {
   readonly #engine: string | undefined;
   readonly command: EngineCommand;
   #logger: Promise<EngineLogger> | undefined;
+  readonly #warned = new Set<string>();
 
   constructor(engine = engineAddress()) {
     this.#engine = engine;
@@ -44,6 +45,14 @@ export class EngineLog {
     else
       for (let from = 0; from < text.length; from += longestMessage)
         await this.#log("", text.slice(from, from + longestMessage), false);
+  }
+
+  /** Logs a warning, once in a run. Without an engine it goes to stderr. */
+  warn(text: string): void {
+    if (this.#warned.has(text)) return;
+    this.#warned.add(text);
+    if (this.hasEngine) void this.page(`Warning: ${text}`);
+    else console.error(`Warning: ${escapeControls(text, true)}`);
   }
 
   async #log(urn: string, text: string, ephemeral: boolean): Promise<void> {

@@ -40,9 +40,12 @@ export class Session {
     },
     () => this.record.interrupt(),
   );
+  readonly #began = new Date().toISOString().replaceAll(/[-:]/g, "");
   /** Names this run in file names, locks and messages. */
-  readonly run = `${new Date().toISOString().slice(11, 19).replaceAll(":", "")}-${randomBytes(3).toString("hex")}`;
-  readonly date = new Date().toISOString().slice(0, 10).replaceAll("-", "");
+  readonly run = `${this.#began.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
+  readonly date = this.#began.slice(0, 8);
+  /** The name of this run's set of backups. */
+  readonly set = `${this.date}-${this.run}`;
   readonly #made = currentMoment();
   #learnt = nothingLearnt;
   readonly #looks = new CachedLooks(this);

@@ -13,6 +13,7 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   backup: 4,
   snapshot: 6,
   drill: 20,
+  prune: 0,
   "hand-over": 4,
   balance: 7,
   "put-back": 3,

@@ -18,11 +18,10 @@ import {
   prepareScript,
   streamScript,
 } from "../archive/archive-script.ts";
-import { backupPlace, type BackupKind, type BackupPlace, namePattern } from "../archive/names.ts";
+import { backupPlace, type BackupKind, type BackupPlace } from "../archive/names.ts";
 import type { Encryption } from "../archive/remote/encrypt.ts";
 import { RawJson, type StoredFile } from "../archive/remote/local-archive.ts";
 import { type ArrivedFile, megabytes, receiveFile } from "../archive/remote/receive.ts";
-import { removeOldBackups } from "../archive/remote/retention.ts";
 import { storedFileSchema, successorOfLost } from "../archive/remote/stored-sets.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import { orDiscard, checkCounts, sealOnHost, storedBackup, parseAnswer } from "../archive/remote/verify-copy.ts";
@@ -51,8 +50,6 @@ export interface BackupOptions {
   run: string;
   /** YYYYMMDD. */
   date: string;
-  /** Backups of each kind that are kept per host, on the host and here. */
-  keep: number;
   /** Encrypts the copies on this machine. */
   encryption?: Encryption | undefined;
   say: (text: string) => void;
@@ -69,7 +66,7 @@ export interface ArchiveOptions extends BackupOptions {
 }
 
 /**
- * Takes one archive: prepares, streams, verifies and seals it, then removes old ones beyond `keep`.
+ * Takes one archive: prepares, streams, verifies and seals it.
  * @throws RemoteError on failure, which leaves no partial file under a final name; Refusal for an invalid name or too
  * little room here
  */
@@ -99,24 +96,18 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
         for (const note of counted.notes) options.say(`${host.name}: ${note}`);
         const listed = await listing.done;
         checkCounts(host, place, listed, counted);
-        sha256 = await sealOnHost(host, arrived, { place, ...retained(options, host) }, options.say);
+        sha256 = await sealOnHost(host, arrived, place);
         return manifest(host, options, place, prepared, counted, listed, { ...arrived, sha256 }, started);
       },
     ).catch(async (error: unknown) => {
       // if the tar was unreadable, report the reader's error and not the broken stream
       throw await listing.failure(host, place, error);
     });
-    await removeOldBackups(join(options.archive, host.name), host.name, [options.kind], options.keep, options.say);
     const { entries, files } = await listing.done;
     options.say(`${host.name}: ${arrival.archive} is verified: ${entries} entries, ${megabytes(arrival.bytes)}`);
     return backupRecord(place, { ...arrival, sha256 }, files, new Date(started).toISOString());
   });
 }
-
-const retained = (options: ArchiveOptions, host: RemoteHost) => ({
-  keep: options.keep,
-  pattern: namePattern(options.kind, host.name),
-});
 
 const deliveryOf = (
   host: RemoteHost,
@@ -240,7 +231,6 @@ export const backupOptions = async ({ session, change, say }: StepContext): Prom
   archive: session.archive,
   run: session.run,
   date: session.date,
-  keep: change.settings.backup.keep,
   encryption: await session.encryption(),
   say,
 });

@@ -33,7 +33,7 @@ export const planBackups = (world: World, change: Change): Step<"backup">[] =>
 function backupStep(host: string, world: World, change: Change): Step<"backup"> {
   const facts = world.hosts[host];
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
-  const { directory, archive, keep, encrypt } = change.settings.backup;
+  const { directory, archive, encrypt } = change.settings.backup;
   // credentials are destroyed only if an archive holds them, so they are backed up too
   const destroyed = change.settings.credentials === "destroy" && hasRole(change.leaves, host, "master");
   const files = destroyed
@@ -47,9 +47,9 @@ function backupStep(host: string, world: World, change: Change): Step<"backup"> 
     host,
     mounted,
     leftOut,
-    title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both, keep the newest ${keep} of each`,
+    title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both`,
     commands: [
-      `tar ${tarSkipsVolumes} -cf - -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      `tar -cf - ${tarSkipsVolumes} -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
       ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
     ],
   };

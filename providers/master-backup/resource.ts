@@ -1,9 +1,10 @@
 /**
  * The backups of every master: /etc/origin, /etc/sysconfig, /etc/etcd and what belongs to them (vendor's 5.2.1.1).
  * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
- * altered and no later one stands for it; delete forgets. It never removes a backup.
+ * altered and no later one stands for it; delete forgets, and removes no backup.
  */
 import { lostBackups } from "../archive/remote/local-archive.ts";
+import { pruneStep } from "../archive/retention.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { backUp, type BackupRecord, withLaterArchives } from "./apply.ts";
 import { planBackups } from "./plan.ts";
@@ -16,10 +17,10 @@ export const masterBackup = {
   outputs: ["backups"],
   list: "masters",
   also: ["stamp"],
-  plan: planBackups,
+  plan: (world, change) => [...planBackups(world, change), pruneStep(change.settings.backup)],
   brief: (steps, _world, change) => ({
     what: "back up",
-    on: `${steps.length} masters, there and in ${change.settings.backup.archive}`,
+    on: `${steps.filter((step) => step.do === "backup").length} masters, there and in ${change.settings.backup.archive}`,
   }),
   always: true,
   actions: { backup: { apply: backUp, changes: "nothing" } },

@@ -22,6 +22,6 @@ export async function restoreCredentials(context: StepContext, step: Step<"resto
     packed: await packedInTar(files),
     differences: compareFiles(entries, seen).filter(({ state }) => state === "new"),
     folder: posix.join(change.settings.backup.directory, step.host),
-    run: `${session.date}-${session.run}`,
+    run: session.set,
   });
 }

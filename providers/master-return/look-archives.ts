@@ -1,11 +1,15 @@
 /** Lists a master's archives on this machine, and reads files of one into memory. */
+import { readdir } from "node:fs/promises";
+import { basename, dirname } from "node:path";
 import { buffer } from "node:stream/consumers";
 import tar from "tar-stream";
 import { z } from "zod";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
+import { backupRunIn } from "../archive/names.ts";
 import { readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
 import { openingBy, plainTar } from "../archive/remote/open-archive.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
+import { backupsAmong, isInFuture, newestFirst, timeOfSet } from "../archive/sets.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
@@ -38,10 +42,22 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
       return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };
     }),
   );
-  return all
-    .flat()
-    .filter(({ listed }) => listed.includes(masterPaths.masterConfig))
-    .toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
+  const ofMaster = all.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));
+  return newestFirst(ofMaster, ({ takenAt }) => Date.parse(takenAt), Date.now());
+}
+
+/** One sentence for each later archive that was not even tried: it has no usable manifest, or a future date. */
+export async function skippedArchives(chosen: string): Promise<string[]> {
+  const folder = dirname(chosen);
+  const newer = backupsAmong(await readdir(folder), folder, basename(folder)).filter(
+    ({ kind, set }) => kind === "master" && set > backupRunIn(chosen),
+  );
+  const sentences = newer.map(async ({ archive, set }) => {
+    if (!manifestSchema.safeParse(await readManifest(archive)).success)
+      return `the manifest of ${archive} is missing or damaged`;
+    return isInFuture(timeOfSet(set), Date.now()) ? `${archive} is dated in the future` : [];
+  });
+  return (await Promise.all(sentences)).flat();
 }
 
 export interface ArchivedFile {

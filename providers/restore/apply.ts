@@ -14,7 +14,8 @@ import { parseAnswer } from "../archive/remote/verify-copy.ts";
 import { sumOf } from "../collections.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
-import { Refusal } from "../text/refusal.ts";
+import { escapeControls } from "../text/quote.ts";
+import { Refusal, messageOf } from "../text/refusal.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles, differenceLine } from "./compare.ts";
 import { archiveObjections, isVolumeEntry } from "./objections.ts";
@@ -58,7 +59,7 @@ const manifest = z.object({
 /**
  * Reads an archive twice: for its hash, and for what is in it.
  * @param options.sha256 of the plain archive, for one that has no manifest
- * @throws Refusal with every objection; Error of the file system, gzip or tar when it cannot be read
+ * @throws Refusal with every objection, or when it cannot be read
  */
 export async function readBackup(
   archive: string,
@@ -72,7 +73,12 @@ export async function readBackup(
       "backup-altered",
       `${archive} has no manifest that can be read (${manifestPath(archive)}): give the sha256 it must have with --sha256, from a place you trust`,
     );
-  const { sha256, bytes } = await hashStream(await openArchive(archive, options));
+  const unreadable = (error: unknown): never => {
+    if (error instanceof Refusal) throw error;
+    const why = escapeControls(messageOf(error));
+    throw new Refusal("backup-altered", `cannot read the archive ${archive} (${why}): check its name, or take another`);
+  };
+  const { sha256, bytes } = await openArchive(archive, options).then(hashStream).catch(unreadable);
   if (sha256 !== wanted)
     throw new Refusal(
       "backup-altered",
@@ -82,7 +88,7 @@ export async function readBackup(
   let volumeEntries = 0;
   await readEntries(await plainTar(archive, options), {
     each: (entry) => (isVolumeEntry(entry) ? (volumeEntries += 1) : entries.push(entry)),
-  });
+  }).catch(unreadable);
   const listed = known?.entries.filter((entry) => !isVolumeEntry(entry));
   const wrong = archiveObjections({ entries, paths: known?.paths ?? masterContent.paths, listed });
   if (wrong.length > 0)

@@ -1,50 +1,30 @@
 /** Sets of backups in a real folder: which one is booted, and which one stands for a lost file. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
-import { type BackupKind, backupPlace } from "../../providers/archive/names.ts";
-import { newestMasterArchives, storedBackups } from "../../providers/archive/remote/stored-sets.ts";
-import { backupSetsOf, chooseBackupSet } from "../../providers/archive/sets.ts";
+import type { BackupKind } from "../../providers/archive/names.ts";
+import { lastCompleteBackups, storedBackups } from "../../providers/archive/remote/stored-sets.ts";
+import { backupSetsOf, chooseBackupSet, timeOfSet } from "../../providers/archive/sets.ts";
 import { drillBackups } from "../../providers/backup-drill/apply-drill.ts";
-import { lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
+import { keepDrill, lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
+import { openProvedBackup, proveBackup } from "../../providers/backup-drill/look-set.ts";
 import { etcdSnapshot } from "../../providers/etcd-snapshot/resource.ts";
 import { masterBackup } from "../../providers/master-backup/resource.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
+import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
 
 let folder = "";
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "sets-"))));
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const setOfDay = (day: number): string => `2026010${day}-120000-abcde${day}`;
-
-/** @returns its record, as a state has it */
-function taken(kind: BackupKind, host: string, day: number) {
-  const { file, path } = backupPlace(kind, host, {
-    directory: "/backup",
-    date: `2026010${day}`,
-    run: setOfDay(day).slice(9),
-  });
-  const archive = join(folder, host, file);
-  const common = {
-    path,
-    archive,
-    sha256: sha256Hex(file),
-    bytes: file.length,
-    takenAt: `2026-01-0${day}T12:00:00.000Z`,
-  };
-  const own = { revision: String(day), keys: 1, liveKeys: 1, rehearsal: { rehearsed: false, why: "" }, v2: null };
-  const record = kind === "etcd-snapshot" ? { ...common, ...own, member: host } : { ...common, files: 1 };
-  mkdirSync(join(folder, host), { recursive: true });
-  writeFileSync(archive, file);
-  writeFileSync(`${archive}.json`, JSON.stringify({ format: 1, kind, host, ...record }));
-  return record;
-}
+const taken = (kind: BackupKind, host: string, day: number) =>
+  storeBackup({ archive: folder }, kind, host, setOfDay(day));
+const now = timeOfSet(setOfDay(10));
 const takeWhole = (day: number) =>
   (["master", "etcd-config", "etcd-snapshot"] as const).map((kind) => taken(kind, "m0", day));
 const chosen = async (named?: string) => {
-  const { set, passedOver } = chooseBackupSet(backupSetsOf(await storedBackups(folder)), "here", named);
+  const { set, passedOver } = chooseBackupSet(backupSetsOf(await storedBackups(folder), now), "here", named);
   return [set.name, ...passedOver];
 };
 
@@ -56,8 +36,9 @@ test("the newest complete set is taken, and a newer one that is not is told", as
     setOfDay(2),
     `${setOfDay(3)} has no snapshot of etcd, no archive of a member's /etc/etcd`,
   ]);
-  for (const name of [setOfDay(1), "120000-abcde1", first?.archive])
-    assert.deepEqual(await chosen(name), [setOfDay(1)]);
+  for (const name of [setOfDay(1), first?.archive]) assert.deepEqual(await chosen(name), [setOfDay(1)]);
+  storeBackup({ archive: folder }, "master", "m0", setOfDay(4, "000004"));
+  await assert.rejects(chosen("021500-000004"), /\(20260104-021500-000004 has no snapshot/);
   await assert.rejects(
     chosen(setOfDay(3)),
     /no complete set "20260103-\S+" in here \(.* has no snapshot.*\): name one of 20260102-\S+, 20260101-/,
@@ -65,10 +46,57 @@ test("the newest complete set is taken, and a newer one that is not is told", as
   await assert.rejects(chosen(""), /no complete set ""/);
 });
 
+test("a set that is dated in the future is taken only if there is no other", async () => {
+  takeWhole(400);
+  assert.deepEqual(await chosen(), [setOfDay(400)]);
+  takeWhole(2);
+  assert.deepEqual(await chosen(), [setOfDay(2), `${setOfDay(400)} is dated in the future`]);
+});
+
+async function drill(say: () => void = () => undefined) {
+  const warn = (text: string) => assert.fail(text);
+  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, say, warn })).report;
+}
+
+test("a set that is removed during its drill was not tried", async () => {
+  const files = takeWhole(1);
+  const { result, cause = "" } = await drill(() => files.forEach(({ archive }) => rmSync(archive)));
+  assert.equal(result, "not tried");
+  assert.match(cause, /was removed during the drill/);
+  assert.deepEqual(Object.keys(await lastDrillsIn(folder)), ["notTried"]);
+});
+
+test("a size in a manifest that is one byte off is damage, for a stored file and for its plain content", async () => {
+  const { archive, bytes } = taken("master", "m0", 1);
+  const [listed = assert.fail()] = await storedBackups(folder);
+  const proved = await proveBackup(listed);
+  assert.equal(Buffer.concat(await (await openProvedBackup(proved, {})).toArray()).length, bytes);
+  for (const wrong of [bytes - 1, bytes + 1])
+    await assert.rejects(
+      (await openProvedBackup({ ...proved, bytes: wrong }, {})).toArray(),
+      /is damaged: its content/,
+    );
+  writeFileSync(`${archive}.json`, readFileSync(`${archive}.json`, "utf8").replace(`:${bytes},`, `:${bytes + 1},`));
+  await assert.rejects(proveBackup(listed), new RegExp(`it has ${bytes} bytes, and its manifest says ${bytes + 1}`));
+});
+
+test("of two drills that end together, both results are kept; a damaged file is reported until a drill passes", async () => {
+  const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), says: "" };
+  const [passed, failed] = [
+    { ...summary, result: "passed" },
+    { ...summary, result: "failed" },
+  ] as const;
+  await Promise.all([keepDrill(folder, passed), keepDrill(folder, failed)]);
+  assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
+  writeFileSync(join(folder, "_drills.json"), '{"passed":');
+  await keepDrill(folder, failed);
+  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json was damaged/);
+  await keepDrill(folder, passed);
+  assert.deepEqual(await lastDrillsIn(folder), { passed });
+});
+
 test("a file without its manifest, and one that is no archive, fail the drill before any program is needed", async () => {
   const [master] = takeWhole(1);
-  const drill = () =>
-    drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, say: () => undefined });
   assert.match(
     (await drill()).cause ?? "",
     /m0-\S+\.tar\.gz is damaged: it is no whole archive \(incorrect header check\)/,
@@ -90,7 +118,10 @@ test("a later verified archive of the same host stands for a lost one, and nothi
   rmSync(outputs.backups.m0.archive);
   assert.deepEqual(await masterBackup.superseded(outputs), { backups: { m0: later } });
   rmSync(later.archive);
-  assert.match((await masterBackup.lost(await masterBackup.superseded(outputs))).join(), /abcde2\.tar\.gz is gone/);
+  assert.match(
+    (await masterBackup.lost(await masterBackup.superseded(outputs))).join(),
+    /20260102-\S+\.tar\.gz is gone/,
+  );
 });
 
 test("a later snapshot of any member stands for a lost one", async () => {
@@ -100,17 +131,20 @@ test("a later snapshot of any member stands for a lost one", async () => {
   assert.deepEqual(await etcdSnapshot.superseded(outputs), { snapshot: later, configs: {} });
 });
 
-test("a master's newest archive may be uncompressed or encrypted; a part and a snapshot do not count", async () => {
-  const writtenOn = (day: number, kind: BackupKind, host: string, ending: string): void => {
-    const { archive } = taken(kind, host, day);
-    utimesSync(archive, day, day);
-    renameSync(archive, archive.replace(/\.(?:tar\.gz|db)$/, ending));
+test("a master's backup is as old as the newest complete set with a verified archive of it", async () => {
+  const ages = () => lastCompleteBackups(folder, ["m0", "m1", "m2", "m3"], now);
+  const rename = ({ archive }: { archive: string }, ending: string): void => {
+    for (const tail of ["", ".json"]) renameSync(archive + tail, archive.replace(/\.tar\.gz$/, ending) + tail);
   };
-  writtenOn(1, "master", "m0", ".tar.gz");
-  writtenOn(2, "master", "m0", ".tar");
-  writtenOn(3, "master", "m0", ".tar.gz.part");
-  writtenOn(4, "master", "m1", ".tar.age");
-  writtenOn(5, "etcd-snapshot", "m2", ".db");
-  assert.deepEqual(await newestMasterArchives(folder), { m0: 2000, m1: 4000 });
-  assert.deepEqual(await newestMasterArchives(join(folder, "not-there")), {});
+  for (const day of [1, 2, 3, 400]) takeWhole(day);
+  rename(taken("master", "m1", 1), ".tar");
+  rename(taken("master", "m1", 2), ".tar.gz.part");
+  damageFile(taken("master", "m1", 3).archive);
+  rename(taken("master", "m2", 2), ".tar.age");
+  rmSync(`${taken("master", "m3", 3).archive}.json`);
+  for (const host of ["m0", "m3"]) taken("master", host, 4);
+  damageFile(takeWhole(5)[2]?.archive ?? "");
+  const timeOf = (day: number): number => Date.UTC(2026, 0, day, 2, 15);
+  assert.deepEqual(await ages(), { m0: timeOf(3), m1: timeOf(1), m2: timeOf(2) });
+  assert.deepEqual(await lastCompleteBackups(join(folder, "not-there"), ["m0"], now), {});
 });

@@ -711,6 +711,7 @@ export function worldAfter(world: World, step: Step): World {
     case "backup":
     case "snapshot":
     case "drill":
+    case "prune":
     case "report":
     case "destroy-credentials":
     case "prove-cluster":

@@ -299,6 +299,7 @@ it("a run as evidence: who, by which plan, what, and the run before it", () => {
     runs: [first, second],
     isAlive: () => false,
     backups,
+    unread: 0,
     digest: { sha256: "e".repeat(64), lines: 8 },
     proof: { good: false, sealed: true, lines: ["ALTERED: <b>"] },
   });

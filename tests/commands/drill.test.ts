@@ -1,12 +1,16 @@
 /** The words of `drill`, its page, and nightly backups in the record. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
-import { drillHtml, drillText } from "../../commands/documents/drill-page.ts";
+import { drillHtml, drillProblems, drillText } from "../../commands/documents/drill-page.ts";
 import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { type BootedSet, type DrillReport, drillSummaryOf } from "../../providers/backup-drill/report.ts";
+import { lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
+import { type BootedSet, type DrillReport, drillSchema, drillSummaryOf } from "../../providers/backup-drill/report.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
+import { writeProject, runCli, stackText } from "./cli.ts";
 
 const booted: BootedSet = {
   ...{ master: "master-0", member: "etcd-1", seconds: 21.3, revision: "812", takenAt: "2026-01-01T02:00:00.000Z" },
@@ -56,6 +60,34 @@ test("the page tells age, differences and what ends soon; a host's words stay te
   for (const page of [drillText, drillHtml]) assert.match(page(failed), /does NOT boot[^]*a\.db is damaged/);
 });
 
+test("a drill that cannot run replaces the page of the night before, and says so in JSON and to the doctor", async () => {
+  const old = { "drill.html": drillHtml(passed), "backups/m0/notes": "" };
+  const [empty, unclear] = [{}, { "Pulumi.staging.yaml": "" }].map((more) =>
+    writeProject({ "Pulumi.prod.yaml": stackText(), ...old, ...more }),
+  ) as [string, string];
+  for (const [folder, cause] of [
+    [empty, /there is no complete set of backups/],
+    [unclear, /there are several stacks/],
+  ] as const) {
+    const { status, stderr } = runCli(["drill", "-C", folder, "--quiet", "--html", "--output", "drill.html"]);
+    const page = readFileSync(join(folder, "drill.html"), "utf8");
+    const report = drillSchema.parse(JSON.parse(runCli(["drill", "-C", folder, "--json"]).stdout));
+    assert.deepEqual([status, report.result], [1, "not tried"]);
+    assert.match(page, /<h1>The drill was NOT TRIED<\/h1>/);
+    for (const text of [stderr, page, report.cause ?? ""]) assert.match(text, cause);
+  }
+  assert.equal((await lastDrillsIn(join(empty, "backups"))).notTried?.result, "not tried");
+});
+
+test("cron's mail gets a failure, and the newer sets that an old one has passed for", () => {
+  assert.equal(drillProblems(passed), "");
+  assert.match(drillProblems(failed), /does NOT boot/);
+  assert.equal(
+    drillProblems({ ...passed, passedOver: ["20260102-020000-abcdef has no snapshot of etcd"] }),
+    "Warning: newer sets were skipped: 20260102-020000-abcdef has no snapshot of etcd\n",
+  );
+});
+
 test("the doctor tells the last drill that passed, and a failure since", () => {
   const doctor = (drills: object): string =>
     diagnosisText({
@@ -67,6 +99,9 @@ test("the doctor tells the last drill that passed, and a failure since", () => {
       drills,
     }).replaceAll(/\s+/g, " ");
   assert.match(doctor({}), /A backup was last booted: - never here/);
+  assert.match(doctor({ damaged: "_drills.json was damaged" }), /last booted: - unknown: _drills\.json was damaged/);
+  const notTried = drillSummaryOf({ ...common, set: "", result: "not tried", cause: "no set" });
+  assert.match(doctor({ notTried }), /last booted: - NOT TRIED 2026-01-04 03:00 UTC, 2 days ago: no set - never here/);
   assert.match(
     doctor({ passed: drillSummaryOf(passed), failed: drillSummaryOf(failed) }),
     /- FAILED .* is damaged - 2026-01-04 03:00 UTC, 2 days ago, .* ready after 21\.3 s, at revision 812, with 4 Nodes, 70 pods/,

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { backupCommandOptions } from "../../commands/backup.ts";
@@ -10,12 +9,12 @@ import { lockOptions } from "../../commands/lock.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { recordOptions } from "../../commands/record.ts";
 import { restoreOptions } from "../../commands/restore.ts";
+import { runCli } from "./cli.ts";
 
 const root = join(import.meta.dirname, "../..");
 
 function cliSays(...words: readonly string[]): { status: number | null; lines: string[] } {
-  const args = ["--disable-warning=ExperimentalWarning", join(root, "commands/cli.ts"), ...words];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  const { status, stdout, stderr } = runCli(words);
   return { status, lines: (stdout + stderr).trimEnd().split("\n") };
 }
 
@@ -41,6 +40,7 @@ test("`help` lists every command, and takes the name of one", () => {
       name,
     );
   assert.deepEqual(cliSays("help", "lock"), cliSays("lock", "--help"));
+  assert.deepEqual(cliSays("help", "up"), cliSays("up", "--help"));
 });
 
 test("the commands take their examples", () => {

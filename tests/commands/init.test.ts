@@ -191,7 +191,7 @@ it("the configuration is read as it was meant, odd names and all", () => {
 
 it("a text that YAML would read as a number stays a text", () => {
   for (const user of [".inf", ".NaN", ".5", "1e3", "0x1f"]) {
-    const text = configText({ inventory: "./hosts", ssh: { user }, comments: {}, notes: [], hosts: [] });
+    const text = configText({ inventory: "./hosts", ssh: { user, become: false }, comments: {}, notes: [], hosts: [] });
     assert.deepEqual((parse(text) as { config: Record<string, unknown> }).config["openshift-masters:ssh"], { user });
   }
 });

@@ -56,6 +56,7 @@ function tool(...words: string[]): Promise<{ code: number | null; output: string
     "--disable-warning=ExperimentalWarning",
     script,
     "lock",
+    "--quiet",
     ...words,
     "--config-file",
     config,
@@ -82,7 +83,7 @@ async function owner(): Promise<{ run: LockRun; link: FreezableLink }> {
 }
 
 it("wants to know what to do", () => {
-  assert.deepEqual(lockOptions(["show"]), { verb: "show", stack: undefined, configFile: undefined });
+  assert.deepEqual(lockOptions(["show"]), { verb: "show", stack: undefined, configFile: undefined, quiet: false });
   for (const words of [[], ["free"], ["show", "clear"], ["--force", "clear"]])
     assert.throws(() => lockOptions(words), { name: "Refusal", message: /usage: npm run lock -- show \| clear/ });
 });

@@ -16,11 +16,12 @@ import { planOf } from "../pages/plan.ts";
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 
 test("a form, a file and whose plan", () => {
-  assert.deepEqual(planOptions([]), { form: "markdown", output: undefined, stack: [] });
-  assert.deepEqual(planOptions(split("--html --output a.html --stack prod")), {
+  assert.deepEqual(planOptions([]), { form: "markdown", output: undefined, stack: undefined, configFile: undefined });
+  assert.deepEqual(planOptions(split("--html --output a.html -sprod")), {
     form: "html",
     output: "a.html",
-    stack: ["--stack", "prod"],
+    stack: "prod",
+    configFile: undefined,
   });
   assert.throws(() => planOptions(split("--html --json")), /one form at a time\nusage: /);
   assert.equal(doctorOrder(split("--json")).form, "json");

@@ -26,9 +26,10 @@ test("an update has a message unless its user gives one", () => {
   for (const words of ["up", "-s prod up --yes", "update"]) assert.ok(wantsMessage(split(words)), words);
   for (const words of ["up -m x", "up --message=x", "preview", "stack select up"])
     assert.ok(!wantsMessage(split(words)), words);
-  assert.deepEqual(stackWords(split("up -s prod")), ["--stack", "prod"]);
-  assert.deepEqual(stackWords(split("up --stack=prod")), ["--stack=prod"]);
-  assert.deepEqual(stackWords(["up"]), []);
+  for (const words of ["up -s prod", "up --stack=prod", "up -sprod", "-s=prod up", "-s a up --stack prod"])
+    assert.deepEqual(stackWords(split(words)), ["--stack", "prod"], words);
+  for (const words of ["up", "up -m -sprod", "config set key -- -sprod"])
+    assert.deepEqual(stackWords(split(words)), [], words);
 });
 
 test("the history says what was done", () => {

@@ -1,22 +1,17 @@
 /** `npm run record` as a command: what it finds, and what it says when there is nothing. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type RecordEntry, recordLineOf } from "../../providers/remote/record/entries.ts";
 import { recordOptions } from "../../commands/record.ts";
+import { writeProject, runCli, stackText } from "./cli.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "record-tool-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 const archive = join(folder, "backups");
-const tool = join(import.meta.dirname, "../../commands/cli.ts");
-const asked = (...words: string[]) => {
-  const args = ["--disable-warning=ExperimentalWarning", tool, "record", ...words];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
-  return { status, stdout, stderr };
-};
+const asked = (...words: string[]) => runCli(["record", "--quiet", ...words]);
 const beginEntry = (run: string, pid: number, machine: string): RecordEntry => ({
   ...{ at: new Date().toISOString(), run, kind: "run", state: "begin", user: "root", machine, pid },
   ...{ program: "version 0", leaves: [], stays: [] },
@@ -27,7 +22,7 @@ const write = (...entries: RecordEntry[]) => {
 };
 
 test("nothing was changed yet; a wrong word", () => {
-  const { status, stdout } = asked("--archive", archive);
+  const { status, stdout } = asked("--cwd", writeProject({ "Pulumi.prod.yaml": stackText() }));
   assert.deepEqual([status, stdout.startsWith("there is no record yet")], [0, true]);
   assert.throws(() => recordOptions(["--what"]), { name: "Refusal", message: /usage: npm run record/ });
   assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /one run at a time/ });

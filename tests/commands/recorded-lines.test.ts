@@ -7,17 +7,12 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { transcriptLines } from "../../commands/transcript-file.ts";
 import { runEndInWords } from "../../providers/remote/record/read.ts";
 import { type Settings, settingsFrom } from "../../providers/settings.ts";
 import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import {
-  type JournalLines,
-  readJournals,
-  runsOnlyInJournals,
-  proveRecord,
-  transcriptLines,
-} from "../../commands/recorded-lines.ts";
+import { type JournalLines, readJournals, runsOnlyInJournals, proveRecord } from "../../commands/recorded-lines.ts";
 import { RecordingRun, type Recorder, startRecorder } from "../remote/record/recorder.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "recorded-"));
@@ -47,7 +42,7 @@ before(async () => {
   await run.connections.tellJournals();
   run.record.end();
   await run.connections.close();
-  lines = transcriptLines(run.path).lines;
+  lines = [...(transcriptLines(run.path) ?? [])];
   journals = await readJournals(settings, "095129");
 });
 after(async () => {
@@ -56,6 +51,11 @@ after(async () => {
 });
 
 const proofInWords = (all: readonly string[], asked?: JournalLines): string => proveRecord(all, asked).lines.join("\n");
+
+const asOfFirstRelease = (all: readonly string[]): string[] =>
+  all.map((line) =>
+    line.replace(/"after":"\w+",/, "").replace(/"program":"[^"]*","version":"[^"]*"/, '"program":"version 0.1.0"'),
+  );
 
 describe("the record", () => {
   it("is as it was written, and as the journals have it; a host that cannot be asked is told", () => {
@@ -77,6 +77,7 @@ describe("the record", () => {
 
   const alterations: [what: string, alter: (all: string[]) => string[]][] = [
     ["a result is another", (all) => all.map((line) => line.replace('"exit":3', '"exit":0'))],
+    ["all seals are taken out", (all) => all.map((line) => line.replace(/"after":"\w+",/, ""))],
     ["a line is taken out", (all) => all.filter((_, at) => at !== 3)],
     ["a line is there twice", (all) => all.flatMap((line, at) => (at === 3 ? [line, line] : [line]))],
     ["two have changed places", ([a = "", b = "", c = "", ...rest]) => [a, c, b, ...rest]],
@@ -85,11 +86,14 @@ describe("the record", () => {
     it(`shows that ${what}`, () => {
       const proof = proveRecord(alter(lines));
       assert.equal(proof.good, false);
-      assert.match(proof.lines.join("\n"), /^ALTERED: .*\n {2}095129-a1b2c3, between \d\d:\d\d:\d\d \(/);
+      assert.match(
+        proof.lines.join("\n"),
+        /^ALTERED: .*\n {2}095129-a1b2c3(?:, between \d\d:\d\d:\d\d \(| has no seals)/,
+      );
     });
 
   it("shows by the journals what was altered together with all seals", () => {
-    const without = lines.map((line) => line.replace(/"after":"\w+",/, "").replace('"exit":3', '"exit":0'));
+    const without = asOfFirstRelease(lines).map((line) => line.replace('"exit":3', '"exit":0'));
     assert.equal(proveRecord(without).good, true);
     assert.match(proofInWords(without, journals), /DIFFERENT: the journals .*\n(?: {2}node-1, 095129-a1b2c3, .*\n)+/);
   });
@@ -102,8 +106,7 @@ describe("the record", () => {
   });
 
   it("of a version without seals, and half a line of a killed run, speak against nothing", () => {
-    const old = lines.map((line) => line.replace(/"after":"\w+",/, ""));
-    assert.equal(proveRecord(old).good, true);
+    assert.equal(proveRecord(asOfFirstRelease(lines)).good, true);
     assert.equal(proveRecord([...lines, lines[3]?.slice(0, 50) ?? "", ""]).good, true);
   });
 });

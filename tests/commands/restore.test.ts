@@ -18,13 +18,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { restoreOptions } from "../../commands/restore.ts";
-import {
-  passphraseVariable,
-  readStackConfig,
-  settingsFromConfig,
-  settingsInState,
-  stackFile,
-} from "../../commands/stack-settings.ts";
+import { readStackConfig } from "../../commands/stack-file.ts";
+import { passphraseVariable, settingsFromConfig, settingsInState } from "../../commands/stack-settings.ts";
 import type { ArchiveEntry } from "../../providers/archive/archive-entries.ts";
 import { hashFile, manifestPath } from "../../providers/archive/remote/local-archive.ts";
 import { plainTar } from "../../providers/archive/remote/open-archive.ts";
@@ -149,21 +144,6 @@ test("the words of the command", () => {
     ["--nonsense"],
   ])
     assert.throws(() => restoreOptions(wrong), Refusal, wrong.join(" "));
-});
-
-test("which stack: the only one besides the example, else by name", () => {
-  const folder = at("stacks");
-  mkdirSync(folder);
-  const touch = (name: string) => writeFileSync(join(folder, name), "");
-  assert.throws(() => stackFile(folder, {}), /there is no configuration/);
-  touch("Pulumi.prod.yaml");
-  touch("Pulumi.yaml");
-  assert.equal(stackFile(folder, {}), join(folder, "Pulumi.prod.yaml"));
-  touch("Pulumi.lab.yaml");
-  assert.equal(stackFile(folder, {}), join(folder, "Pulumi.lab.yaml"));
-  touch("Pulumi.test.yaml");
-  assert.throws(() => stackFile(folder, {}), /several stacks \(lab, test\)/);
-  assert.equal(stackFile(folder, { stack: "prod" }), join(folder, "Pulumi.prod.yaml"));
 });
 
 const readSettingsOf = (file: string, environment: Record<string, string>): Settings =>

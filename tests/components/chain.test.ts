@@ -282,7 +282,7 @@ describe("settings that the program gives", () => {
   });
   it("has a type with every key of the configuration", async () => {
     const given: ControlPlaneSettings = { retireNodes: true };
-    const provider = (await declared({}, given)).find(({ name }) => name === "settings");
+    const provider = (await declared({}, given)).made.find(({ name }) => name === "settings");
     assert.match(JSON.stringify(provider?.inputs["openshift-masters:retireNodes"]), /"true"/);
   });
   it("a key that there is not, and a wrong value, are refused with what is expected", async () => {

@@ -89,7 +89,6 @@ describe("a snapshot", { skip }, () => {
     archive,
     run,
     date: "20261123",
-    keep: 7,
     say: () => undefined,
     endpoint: "https://192.0.2.1:2379",
     via: "host",

@@ -46,7 +46,6 @@ const order = (run: string, lines: string[] = []): BackupOptions => ({
   archive: join(local, "archive"),
   run,
   date: "20261123",
-  keep: 7,
   say: (text) => lines.push(text),
 });
 const backupMaster = (host: RemoteHost, options: BackupOptions) =>

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { workFolder } from "../../lab/cluster.ts";
@@ -35,9 +35,18 @@ const setBackupKey = (key: string, value: string): TestStack =>
   );
 
 const newestSet = async (): Promise<BackupSet> =>
-  backupSetsOf(await storedBackups(archive))[0] ?? assert.fail("no set");
+  backupSetsOf(await storedBackups(archive), Date.now())[0] ?? assert.fail("no set");
 const fileOf = ({ files }: BackupSet, kind: string, host = ""): string =>
   files.find((file) => file.kind === kind && file.host.startsWith(host))?.archive ?? assert.fail(`no ${kind}`);
+
+/** The sets of which any file is left, the newest first. The hosts must have the same files as this machine. */
+async function setsOnBothSides(): Promise<string[]> {
+  const here = await storedBackups(archive);
+  const listings = ["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, "ls /backup/*/"));
+  const there = (await Promise.all(listings)).flatMap(({ output }) => output.trim().split("\n"));
+  assert.deepEqual(there.toSorted(), here.map((file) => basename(file.archive)).toSorted());
+  return backupSetsOf(here, Date.now()).map(({ name }) => name);
+}
 
 async function drilled(...words: readonly string[]): Promise<DrillReport> {
   rmSync(scratch("drill.json"), { force: true });
@@ -240,9 +249,11 @@ test("`backup` changes nothing else, with a line deleted and drift pending; its 
 
   writeFileSync(stack.config, config);
   assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
-  // a snapshot is rotated by the next one of the same member
-  rmSync(fileOf(old, "etcd-snapshot"), { force: true });
-  assert.ok(!existsSync(fileOf(old, "master", "master-2")));
+  // The state's set stays until a newer one has booted.
+  assert.deepEqual(await setsOnBothSides(), [(await newestSet()).name, old.name]);
+  await bootedBy();
+  assertSucceeded(await stack.own("backup"));
+  assert.ok(!(await setsOnBothSides()).includes(old.name));
   await assertNothingToDo(stack);
   assertSucceeded(await stack.refresh());
   assertSucceeded(await stack.up());
@@ -255,7 +266,27 @@ test("`backup` changes nothing else, with a line deleted and drift pending; its 
     [backups["master-2.example.com"]?.archive, snapshot.archive],
     [fileOf(now, "master", "master-2"), fileOf(now, "etcd-snapshot")],
   );
-  assert.equal((await stack.own("record")).output.match(/– \(backup\) .* done$/gm)?.length, 2);
+  assert.equal((await stack.own("record")).output.match(/– \(backup\) .* done$/gm)?.length, 3);
+});
+
+test("a night without a snapshot removes nothing, and the drill reports the set that it skipped", async () => {
+  const before = await setsOnBothSides();
+  const onAll = (script: string) =>
+    Promise.all(["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, script)));
+  // The snapshot's script asks du for the size of etcd's data.
+  await onAll(
+    'printf \'#!/bin/sh\\ncase "$*" in *-skx*) exit 1 ;; esac; exec /usr/bin/du "$@"\' >/usr/local/sbin/du; chmod +x /usr/local/sbin/du',
+  );
+  const ran = await stack.own("backup", "--quiet").finally(() => onAll("rm /usr/local/sbin/du"));
+  assert.equal(ran.code, 1);
+  assert.match(ran.output, /has 3 masters, 3 members, no snapshot\n$/);
+  const [failed = "", ...others] = await setsOnBothSides();
+  assert.deepEqual(others, before);
+  const drill = await stack.own("drill", "--quiet");
+  assert.deepEqual(
+    [drill.code, drill.output],
+    [0, `Warning: newer sets were skipped: ${failed} has no snapshot of etcd\n`],
+  );
 });
 
 test("`backup` takes the others where a master is out of service, and keeps that one's archive", async () => {
@@ -270,6 +301,15 @@ test("`backup` takes the others where a master is out of service, and keeps that
     /^master-1\S+ is not backed up: it has no master-config\.yaml.*\nthe set \S+ in \S+ has 2 masters, 3 members, a snapshot\n$/,
   );
   assert.ok(existsSync(kept));
+  assert.ok(!existsSync(kept.replaceAll("master-1", "master-0")), "the others are pruned");
+});
+
+test("`up` prunes too, once both of its parts of the set are taken", async () => {
+  await bootedBy();
+  const booted = await newestSet();
+  assertSucceeded(await stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "again"')).up());
+  const { name } = await newestSet();
+  assert.deepEqual(await setsOnBothSides(), [name, booted.name]);
 });
 
 test("with `backup.drill` no member leaves before its encrypted set has booted", async () => {

@@ -3,7 +3,7 @@
  * as it stands there; from git it takes over the stack of a checkout.
  */
 import assert from "node:assert/strict";
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, stringify } from "yaml";
@@ -100,8 +100,12 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   await story.test("backups are taken and booted, by hand and by cron", async () => {
     await typed("npx openshift-masters backup");
     const [, set = ""] = /The backup (\S+) boots: ready after/.exec(await typed("npx openshift-masters drill")) ?? [];
-    assert.equal(await typed("npx openshift-masters backup --quiet"), "");
-    await typed("npx openshift-masters drill --quiet --html --output drill.html");
+    writeFileSync(join(where, "Pulumi.staging.yaml"), "");
+    assert.match(await failed("npx openshift-masters backup --quiet"), /there are several stacks \(prod, staging\)/);
+    assert.equal(await typed("npx openshift-masters backup --stack prod --quiet"), "");
+    await typed("npx openshift-masters drill --stack prod --quiet --html --output drill.html");
+    rmSync(join(where, "Pulumi.staging.yaml"));
+    assert.match(await typed("cd backups && npx openshift-masters plan"), /Nothing to do/);
     assert.match(readFileSync(join(where, "drill.html"), "utf8"), /boots: ready after/);
     assert.ok((await typed("npx openshift-masters drill <set>", { "<set>": set })).includes(`${set} boots`));
   });

@@ -5,7 +5,15 @@ import { resetLab } from "../../lab/lab.ts";
 import { loseMachine, newMachineFor } from "../../lab/new-machine.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
 import { assertMembers, assertNothingToDo, besideClients, refusedPreview, upAsPlanned } from "./members.ts";
-import { assertServing, declareMaster, furnish, machineRisk, masterFilesOn, pullImageOn } from "./replacements.ts";
+import {
+  assertSavedWithoutVolume,
+  assertServing,
+  declareMaster,
+  furnish,
+  machineRisk,
+  masterFilesOn,
+  pullImageOn,
+} from "./replacements.ts";
 import { apiProcessesOn, assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, memberIdsByHost, onlyWithAll, runScriptOn } from "./stack.ts";
 
@@ -19,6 +27,7 @@ test("a new machine gets nothing until its host key and its id are confirmed, an
   await furnish("master-0");
   stack = await TestStack.create("replace", 3);
   assertSucceeded(await stack.up());
+  await assertSavedWithoutVolume("master-0", stack);
   own = await masterFilesOn("master-0");
 
   await loseMachine("master-0");

@@ -1,18 +1,33 @@
 /** What the stories of a master's replacement share. */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { everyHost, qualifiedName } from "../../lab/cluster.ts";
 import { newMachineFor } from "../../lab/new-machine.ts";
 import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
-/** Links as a kubelet and openshift-ansible make them, and a file that describes the hardware. */
+/**
+ * Links as a kubelet and openshift-ansible make them, a file that describes the hardware, a pod's mounted volume with a
+ * pipe in it, and a configuration folder that is a mount point.
+ */
 export async function furnish(host: string): Promise<void> {
   const script = `set -e; cd /etc/origin
 mkdir -p node/certificates generated-configs/a /etc/sysconfig/network-scripts
 cp node/server.key node/certificates/kubelet-client-2026.pem && chown 12:34 node/certificates/*
 ln -s /etc/origin/node/certificates/kubelet-client-2026.pem node/certificates/kubelet-client-current.pem
 ln master/master.server.key generated-configs/a/
-echo HWADDR=52:54:00:00:00:01 >/etc/sysconfig/network-scripts/ifcfg-eth0`;
+echo HWADDR=52:54:00:00:00:01 >/etc/sysconfig/network-scripts/ifcfg-eth0
+cd /var/lib/origin; volume=openshift.local.volumes/plugins/kubernetes.io/nfs/registry
+for folder in $volume .docker; do mkdir -p $folder; mount -t tmpfs -o mode=700 none $folder; done
+head -c 20000000 /dev/urandom >$volume/layer; mkfifo $volume/pipe; echo {} >.docker/config.json`;
   assertSucceeded(await runScriptOn(host, script));
+}
+
+/** The archive that the state names for a furnished host, as tar lists it. */
+export async function assertSavedWithoutVolume(host: string, stack: TestStack): Promise<void> {
+  const { backups } = (await stack.outputs()) as { backups: Record<string, { archive: string }> };
+  const names = execFileSync("tar", ["-tf", backups[qualifiedName(host)]?.archive ?? ""], { encoding: "utf8" });
+  assert.match(names, /^var\/lib\/origin\/\.docker\/config\.json$/m);
+  assert.doesNotMatch(names, /openshift\.local\.volumes/);
 }
 
 /** Type, mode, owner, links and content of what makes it a master, without what a return edits or keeps. */

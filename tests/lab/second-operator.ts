@@ -32,7 +32,7 @@ const backupFilesOn = async (host: string) =>
   (await runScriptOn(host, "find /backup -type f 2>/dev/null | sort")).output.split("\n").filter((line) => line !== "");
 const runLockCommand = (stack: TestStack, verb: string) => {
   const tool = join(workFolder, "..", "commands", "cli.ts");
-  const words = ["--disable-warning=ExperimentalWarning", tool, "lock", verb, "--config-file", stack.config];
+  const words = ["--disable-warning=ExperimentalWarning", tool, "lock", verb, "--quiet", "--config-file", stack.config];
   return execFileSync(process.execPath, words, { encoding: "utf8" });
 };
 const isFree = (stack: TestStack) =>

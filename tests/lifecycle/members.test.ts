@@ -81,7 +81,7 @@ const removedByHand = (world: World, n: number): World =>
 /** `remove-member etcd-0`; backups and edits are left out. */
 const actions = ({ steps }: ImaginaryRun): string[] =>
   steps
-    .filter((step) => !["backup", "edit"].includes(step.do))
+    .filter((step) => !["backup", "prune", "edit"].includes(step.do))
     .map((step) => `${step.do} ${step.host.split(".")[0] ?? ""}`);
 const inventoryIn = ({ inventory }: World): string => ifReachable(inventory)?.texts.files[0]?.text ?? "";
 

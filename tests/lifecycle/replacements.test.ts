@@ -51,7 +51,10 @@ async function done(stack: ImaginaryStack, most?: number): Promise<ImaginaryRun>
 
 const refusalOf = async (stack: ImaginaryStack): Promise<string> => (await stack.up()).refusal.replace(/\s+/g, " ");
 const kindsOf = (steps: readonly Step[]): string[] =>
-  steps.map((step) => step.do).filter((kind, at, all) => kind !== all[at - 1]);
+  steps
+    .map((step) => step.do)
+    .filter((kind) => kind !== "prune")
+    .filter((kind, at, all) => kind !== all[at - 1]);
 
 async function adopted(count = 3): Promise<ImaginaryStack> {
   const names = Object.keys(mastersOf(count));

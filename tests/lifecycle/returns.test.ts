@@ -92,7 +92,8 @@ describe("a retired master's line is put back", () => {
     assert.deepEqual(
       steps.map((step) => step.do).filter((kind, at, all) => kind !== all[at - 1]),
       [
-        ...["backup", "snapshot", "edit", "set-aside-data", "start-node-service", "join-member", "enable-manifest"],
+        ...["backup", "prune", "backup", "snapshot", "prune"],
+        ...["edit", "set-aside-data", "start-node-service", "join-member", "enable-manifest"],
         ...["restore-node", ...Array.from({ length: 4 }, () => ["edit", "restart-flannel"]).flat()],
         ...["balance", "edit-inventory", "prove-cluster"],
       ],

@@ -81,7 +81,6 @@ const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } 
   archive: here,
   run,
   date: "20261124",
-  keep: 7,
   say: (text) => over.said?.push(text),
   kind: "master",
   content: { paths: [tree], noted: [join(tree, "missing")], packages: false },
@@ -490,56 +489,6 @@ describe("the volumes of pods", () => {
       ["absent.txt", "/origin-link", "/origin", "/origin/.docker", "/origin/.docker/config.json"],
     );
     assert.match(said.join("\n"), /: 4 entries, at most 0\.1 MB/);
-  });
-});
-
-describe("retention", () => {
-  const run = (n: number) => `12000${n}-00000${n}`;
-  const take = (n: number, over: Partial<ArchiveOptions> = {}) =>
-    takeArchive(
-      host,
-      order(run(n), { keep: 2, content: { paths: [join(tree, "real")], noted: [], packages: false }, ...over }),
-    );
-  const kept = (folder: string) =>
-    readdirSync(join(folder, name))
-      .filter((name) => /^master-1.*-12000\d-00000\d\.tar\.gz$/.test(name))
-      .sort();
-
-  test("keeps the newest of our own complete, verified ones; whatever else is there is neither counted nor touched", async () => {
-    await take(1);
-    // not ours, unfinished, altered since, without a manifest: none of them counts, none of them goes
-    const foreign = [
-      `${name}-20261124.tar.gz`,
-      `other-${name}-20261124-120000-000000.tar.gz`,
-      `${name}-20261124-120009-00000g.tar.gz`,
-    ];
-    for (const folder of [there, here]) for (const entry of foreign) writeFileSync(join(folder, name, entry), "x");
-    const bare = join(here, name, `${name}-20261124-120009-000009.tar.gz`);
-    writeFileSync(bare, "newer, and of no manifest");
-    const second = await take(2);
-    appendFileSync(second.archive, "altered");
-    await take(3);
-    const lines: string[] = [];
-    const fourth = await take(4, { say: (text) => lines.push(text) });
-    assert.match(lines.join("\n"), /2 are kept: removed/);
-    // on the host what has a final name was verified when it got it: the newest two; here the altered one does not
-    // count
-    assert.deepEqual(
-      kept(there),
-      [3, 4].map((n) => `${name}-20261124-${run(n)}.tar.gz`),
-    );
-    const archives = kept(here).filter((name) => !bare.endsWith(name));
-    assert.deepEqual(
-      archives,
-      [2, 3, 4].map((n) => `${name}-20261124-${run(n)}.tar.gz`),
-    );
-    for (const folder of [there, here])
-      for (const entry of foreign) assert.ok(existsSync(join(folder, name, entry)), entry);
-    assert.ok(existsSync(bare));
-    assert.equal(await archiveState(fourth), "there");
-    const last = await take(5, { keep: 1 });
-    assert.equal(await archiveState(last), "there");
-    assert.deepEqual(kept(there), [`${name}-20261124-${run(5)}.tar.gz`]);
   });
 });
 

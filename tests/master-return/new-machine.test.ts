@@ -55,7 +55,10 @@ chmod 600 etc/origin/master/a.key; chmod 500 usr/local/bin/master-restart; chmod
 ln etc/origin/master/a.key etc/origin/master/b.key; ln -s client-2026.pem etc/origin/node/certificates/client-current.pem`;
 
 async function archived(name: string, year: number, more = ""): Promise<string> {
-  const [archive, tree] = [join(top, name, `${year}.tar.gz`), mkdtempSync(join(top, "tree-"))];
+  const [archive, tree] = [
+    join(top, name, `${name}-${year}0101-000000-abcdef.tar.gz`),
+    mkdtempSync(join(top, "tree-")),
+  ];
   mkdirSync(join(top, name), { recursive: true });
   const names = "etc/origin etc/sysconfig etc/pki srv/audit etc/systemd/system/* usr/local/bin/*";
   const paths = shell(`${oldMaster}\n${more}\nls -d ${names} 2>/dev/null || :`, tree).trim().split("\n");
@@ -94,7 +97,7 @@ describe("the archive", () => {
     await archived("a", 2026, "rm etc/origin/node/pods/apiserver.yaml");
     const { archive, passedOver, lacks } = await archiveFor("a");
     assert.equal(archive, newest);
-    assert.match(passedOver.join(), /^\S+2025\.tar\.gz is not what was backed up/);
+    assert.match(passedOver.join(), /^\S+a-2025\S+\.tar\.gz is not what was backed up/);
     assert.deepEqual(
       [lacks.packages, lacks.images],
       ["yum install origin-node-3.11.0-1.el7.x86_64", ["docker pull r/cp:v3.11"]],
@@ -102,6 +105,18 @@ describe("the archive", () => {
     const { facts } = await seenOn("a");
     assert.deepEqual([facts.disabledPods, facts.nodeService?.unit], [["apiserver.yaml", "etcd.yaml"], "origin-node"]);
     assert.equal(facts.trust.openshift[1], sha256OfText(pem));
+  });
+
+  it("is not one with a damaged manifest or a future date, and both are named", async () => {
+    const whole = await archived("d", 2024);
+    writeFileSync(manifestPath(await archived("d", 2025)), '{"host":');
+    await archived("d", 2999);
+    const { archive, passedOver } = await archiveFor("d");
+    assert.equal(archive, whole);
+    assert.match(
+      passedOver.join(),
+      /^the manifest of \S+d-2025\S+ is missing or damaged,\S+d-2999\S+ is dated in the future$/,
+    );
   });
 
   const cases: [string, string | undefined, RegExp][] = [

@@ -17,5 +17,14 @@ export function planOf(world: World, change: Change, before: Plan["before"], mor
     ...(kind.brief === undefined ? {} : { brief: kind.brief }),
   }));
   const attention = notes.filter((note) => !routine.includes(note));
-  return { world, change, before, parts, notes: attention, left, secondsOf: () => 5, ...more };
+  return {
+    world,
+    change,
+    before,
+    parts,
+    notes: attention,
+    left,
+    secondsOf: (step) => (step.do === "prune" ? 0 : 5),
+    ...more,
+  };
 }

@@ -1,10 +1,10 @@
 /** The archives of a host on this machine that hold a certificate authority, verified; the newest first. */
-import { lstat } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { signerFolders } from "../../openshift/host/paths.ts";
 import { type ArchivedAuthority, authorityPlaces } from "../archived-authority.ts";
-import { hashFile, readManifest, tarArchivesIn } from "./local-archive.ts";
+import { newestFirst } from "../sets.ts";
+import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifest = z.object({
@@ -34,7 +34,11 @@ const manifest = z.object({
 export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]> {
   const archives = await tarArchivesIn(join(folder, host));
   const read = await Promise.all(archives.map((archive) => readAuthorityArchive(archive, host)));
-  const all = read.filter((candidate) => candidate !== undefined).sort((a, b) => (a.takenAt > b.takenAt ? -1 : 1));
+  const all = newestFirst(
+    read.filter((candidate) => candidate !== undefined),
+    ({ takenAt }) => Date.parse(takenAt),
+    Date.now(),
+  );
   const missing = new Set(all.flatMap(({ places }) => places.map(({ path }) => path)));
   const verified: ArchivedAuthority[] = [];
   for (const candidate of all) {
@@ -63,19 +67,4 @@ async function readAuthorityArchive(archive: string, host: string): Promise<Arch
     places,
     signers: signerFolders.filter((folder) => data.entries.some(({ path }) => path === folder.slice(1))),
   };
-}
-
-/** What was hashed once in this process is not hashed again as long as size, time and inode are the same. */
-const knownHashes = new Map<string, string>();
-
-/** The stored file, encrypted or not, still has the size and hash that its manifest gives. */
-export async function isUnaltered(candidate: ArchivedAuthority, trusting = true): Promise<boolean> {
-  const wanted = candidate.stored ?? candidate;
-  const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
-  if (stats?.isFile() !== true || stats.size !== BigInt(wanted.bytes)) return false;
-  const key = [candidate.archive, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
-  const known = trusting ? knownHashes.get(key) : undefined;
-  const hash = known ?? (await hashFile(candidate.archive).catch(() => ""));
-  knownHashes.set(key, hash);
-  return hash === wanted.sha256;
 }

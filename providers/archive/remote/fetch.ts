@@ -4,7 +4,7 @@ import type { BackupOptions } from "../../master-backup/apply.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { sh } from "../../text/quote.ts";
-import { type BackupKind, type BackupPlace, namePattern } from "../names.ts";
+import type { BackupKind, BackupPlace } from "../names.ts";
 import type { StoredFile } from "./local-archive.ts";
 import { type ArrivedFile, receiveFile } from "./receive.ts";
 import { sealOnHost, storedBackup } from "./verify-copy.ts";
@@ -42,7 +42,7 @@ export async function fetchBackup(
         remedy: "try again; if it happens again, look at that host's disk",
       });
     const proved = await prove(arrived);
-    await sealOnHost(host, arrived, { place, keep: options.keep, pattern: namePattern(kind, host.name) }, options.say);
+    await sealOnHost(host, arrived, place);
     const encrypted =
       options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
     const takenAt = new Date().toISOString();

@@ -32,6 +32,21 @@ export async function archiveState(record: StoredFile): Promise<"there" | "gone"
   return bytes > hashedUpTo || (await hashFile(record.archive)) === sha256 ? "there" : "altered";
 }
 
+/** What was hashed once in this process is not hashed again as long as size, time and inode are the same. */
+const knownHashes = new Map<string, string>();
+
+/** The stored file, encrypted or not, still has the size and hash that its manifest gives. */
+export async function isUnaltered(candidate: Readonly<StoredFile>, trusting = true): Promise<boolean> {
+  const wanted = candidate.stored ?? candidate;
+  const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
+  if (stats?.isFile() !== true || stats.size !== BigInt(wanted.bytes)) return false;
+  const key = [candidate.archive, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
+  const known = trusting ? knownHashes.get(key) : undefined;
+  const hash = known ?? (await hashFile(candidate.archive).catch(() => ""));
+  knownHashes.set(key, hash);
+  return hash === wanted.sha256;
+}
+
 /** The recorded files that are gone or altered, one line each. */
 export async function lostBackups(records: readonly StoredFile[], remedy: string): Promise<string[]> {
   const states = await Promise.all(records.map(async (record) => ({ record, state: await archiveState(record) })));

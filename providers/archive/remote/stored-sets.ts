@@ -1,13 +1,13 @@
 /** The backups that lie on this machine, whoever took them. */
-import { readdir, stat } from "node:fs/promises";
+import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
 import { errorCode } from "../../remote/host/errors.ts";
 import { isHostName } from "../../settings.ts";
 import { messageOf, Refusal } from "../../text/refusal.ts";
 import { type BackupKind, backupRunIn } from "../names.ts";
-import { type ListedBackup, backupsAmong } from "../sets.ts";
-import { type StoredFile, archiveState, readManifest } from "./local-archive.ts";
+import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
+import { type StoredFile, archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 
 const namesIn = (folder: string): Promise<string[]> =>
   readdir(folder).then(
@@ -25,17 +25,6 @@ export async function storedBackups(archive: string): Promise<ListedBackup[]> {
   return (await Promise.all(each)).flat();
 }
 
-/** When each master's newest archive was written: host → milliseconds since the epoch. */
-export async function newestMasterArchives(archive: string): Promise<Record<string, number>> {
-  const newest = new Map<string, number>();
-  for (const { kind, host, archive: path } of await storedBackups(archive)) {
-    // a backup that runs meanwhile removes old ones
-    const file = kind === "master" ? await stat(path).catch(() => undefined) : undefined;
-    if (file !== undefined) newest.set(host, Math.max(file.mtimeMs, newest.get(host) ?? 0));
-  }
-  return Object.fromEntries(newest);
-}
-
 const hashAndSize = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });
 
 /** What the manifest of every kind of backup has. */
@@ -44,6 +33,49 @@ export const storedFileSchema = hashAndSize.extend({
   takenAt: z.iso.datetime(),
   stored: hashAndSize.exactOptional(),
 });
+
+export interface CheckedBackup extends ListedBackup {
+  /** Its hash is the one in its manifest. */
+  readonly verified: boolean;
+  /** False for a file that has no manifest or another size: somebody else may have put it there. */
+  readonly hasManifestSize: boolean;
+  /** Its size without encryption, according to its manifest. */
+  readonly plainBytes: number | undefined;
+}
+
+/** Reads the files one after the other, whatever their size, and compares each with its manifest. */
+export async function checkBackups(files: readonly ListedBackup[]): Promise<CheckedBackup[]> {
+  const checked: CheckedBackup[] = [];
+  for (const file of files) {
+    const { data } = storedFileSchema.safeParse(await readManifest(file.archive));
+    const stats = await lstat(file.archive).catch(() => undefined);
+    const hasManifestSize =
+      data !== undefined && stats?.isFile() === true && stats.size === (data.stored ?? data).bytes;
+    const verified = hasManifestSize && (await isUnaltered({ ...data, archive: file.archive }));
+    checked.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes });
+  }
+  return checked;
+}
+
+/**
+ * For each of these masters, the time of the newest complete set that contains it. Only verified files count.
+ * @returns host → milliseconds since the epoch
+ */
+export async function lastCompleteBackups(
+  archive: string,
+  masters: readonly string[],
+  now: number,
+): Promise<Record<string, number>> {
+  const times = new Map<string, number>();
+  const isWanted = ({ kind, host }: ListedBackup): boolean =>
+    kind === "master" && masters.includes(host) && !times.has(host);
+  for (const set of backupSetsOf(await storedBackups(archive), now)) {
+    if (!isCompleteSet(set) || !set.files.some(isWanted)) continue;
+    const files = (await checkBackups(set.files)).filter(({ verified }) => verified);
+    if (isCompleteSet({ files })) for (const { host } of files.filter(isWanted)) times.set(host, timeOfSet(set.name));
+  }
+  return Object.fromEntries(times);
+}
 
 /**
  * What stands for a recorded backup that is gone or altered: the newest later one that is as its manifest says.
@@ -65,7 +97,7 @@ export async function successorOfLost<T extends z.infer<typeof storedFileSchema>
       file.set > backupRunIn(recorded.archive) &&
       (kind === "etcd-snapshot" || file.host === basename(folder)),
   );
-  for (const { archive } of later.sort((a, b) => (a.set < b.set ? 1 : -1))) {
+  for (const { archive } of newestFirst(later, ({ set }) => timeOfSet(set), Date.now())) {
     const { data } = schema.safeParse(await readManifest(archive));
     if (data !== undefined && (await archiveState({ ...data, archive })) === "there") return { ...data, archive };
   }

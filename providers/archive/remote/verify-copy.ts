@@ -2,25 +2,19 @@
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { type ArchiveCounts, parseSizeAndHash, linesByWord } from "../archive-script.ts";
+import { type ArchiveCounts, parseSizeAndHash } from "../archive-script.ts";
 import type { BackupPlace } from "../names.ts";
-import { discardScript, type SealOptions, sealScript, verifyScript } from "../shell.ts";
+import { discardScript, sealScript, verifyScript } from "../shell.ts";
 import type { StoredFile } from "./local-archive.ts";
 import type { ArrivedFile } from "./receive.ts";
 
 /**
- * Gives the host's copy its final name when it has the same bytes as ours, and removes old ones there. Both are read
- * back from disk, at the same time.
+ * Gives the host's copy its final name when it has the same bytes as ours. Both are read back from disk, at the same
+ * time.
  * @returns the sha256 of both
  * @throws RemoteError when they are not the same bytes
  */
-export async function sealOnHost(
-  host: RemoteHost,
-  arrival: ArrivedFile,
-  seal: SealOptions,
-  say: (text: string) => void,
-): Promise<string> {
-  const { place } = seal;
+export async function sealOnHost(host: RemoteHost, arrival: ArrivedFile, place: BackupPlace): Promise<string> {
   const what = `verifying ${place.path}`;
   // at least 100 MB/s for the hash, and never less than two minutes
   const deadline = Math.max(120, Math.ceil(arrival.bytes / 1e8));
@@ -34,9 +28,7 @@ export async function sealOnHost(
       seen: `${arrival.bytes} bytes of sha256 ${here} came, and ${there.bytes} of ${there.sha256} lie there: it is not what was copied`,
       remedy: "try again; if it happens again, look at that host's disk",
     });
-  const { stdout } = await host.run(sealScript(seal), { what: `naming ${place.path}`, deadline: 60 });
-  for (const name of linesByWord(stdout).get("removed") ?? [])
-    say(`${host.name}: ${seal.keep} are kept: removed ${place.folder}/${name}`);
+  await host.run(sealScript(place), { what: `naming ${place.path}`, deadline: 60 });
   return here;
 }
 

@@ -23,7 +23,7 @@ export async function putMasterOnMachine(context: StepContext, step: Step<"resto
   await unpackMaster(hostOfChange(context, step.host), step, {
     settings: change.settings,
     machine: change.returns?.[step.host]?.machine ?? "",
-    run: `${session.date}-${session.run}`,
+    run: session.set,
   });
 }
 

@@ -10,7 +10,7 @@ import { lookAtFiles } from "../../restore/apply.ts";
 import { type FileDifference, compareFiles } from "../../restore/compare.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
 import type { MasterArchive } from "../facts.ts";
-import { archivesOfMaster, readArchivedFiles } from "../look-archives.ts";
+import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../look-archives.ts";
 import {
   type EntriesToRestore,
   entriesToRestore,
@@ -68,7 +68,8 @@ async function newestWholeArchive({ archive: all, settings }: LookAccess, name: 
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {
       const paths = judgedPaths.filter((path) => listed.includes(path));
-      return { ...(await readArchivedFiles(archive, paths, settings)), passedOver };
+      const read = await readArchivedFiles(archive, paths, settings);
+      return { ...read, passedOver: [...(await skippedArchives(archive)), ...passedOver] };
     } catch (error) {
       if (error instanceof Refusal && error.code === "backup-identity") throw error;
       passedOver.push(error instanceof Refusal ? error.message : `${archive}: ${messageOf(error)}`);

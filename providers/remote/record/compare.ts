@@ -1,37 +1,59 @@
 /** Detects an altered record: each line seals the one before it, and the hosts' journals hold copies. */
 import { escapeControls } from "../../text/quote.ts";
-import { type RecordEntry, beginningAndEnd, journalLineOf, sealOf } from "./entries.ts";
-import { readEntry } from "./read.ts";
+import { type RecordEntry, type RunBegins, beginningAndEnd, journalLineOf, sealOf } from "./entries.ts";
+import { type EntryLine, parseRecordLines } from "./read.ts";
 
-/** A whole line of ours, with its entry. */
-interface EntryLine {
-  readonly text: string;
-  readonly entry: RecordEntry;
+function* entriesIn(lines: Iterable<string>): Iterable<EntryLine> {
+  for (const line of parseRecordLines(lines)) if ("entry" in line) yield line;
 }
 
-function* entriesIn(lines: readonly string[]): Iterable<EntryLine> {
-  for (const text of lines) {
-    const entry = readEntry(text);
-    if (entry !== undefined) yield { text, entry };
-  }
+export interface SealCheck {
+  /** One sentence for each place where the record is not as it was written. */
+  readonly broken: readonly string[];
+  /** Ids of the runs that have no seals, and may be of a version that wrote none. */
+  readonly unsealed: readonly string[];
+  /** How many runs have seals. */
+  readonly sealed: number;
 }
 
-/** One sentence for each line that does not follow the one before it. Lines missing at the start go unnoticed. */
-export function brokenSeals(lines: readonly string[]): string[] {
-  const last = new Map<string, EntryLine>();
+export function checkSeals(lines: Iterable<string>): SealCheck {
+  const runs = new Map<string, { readonly first: RecordEntry; last: EntryLine; hasSeals: boolean }>();
   const broken: string[] = [];
   for (const line of entriesIn(lines)) {
-    const { run, after } = line.entry;
-    const before = last.get(run);
-    last.set(run, line);
-    // earlier versions wrote no seals, in any line of a run
-    const isSealed = after !== undefined || before?.entry.after !== undefined;
-    if (before === undefined || !isSealed || after === sealOf(before.text)) continue;
-    broken.push(
-      `${run}, between ${time(before.entry)} (${entryInWords(before.entry)}) and ${time(line.entry)} (${entryInWords(line.entry)})`,
-    );
+    const { entry } = line;
+    const run = runs.get(line.dated);
+    if (run === undefined) {
+      runs.set(line.dated, { first: entry, last: line, hasSeals: entry.after !== undefined });
+      if (entry.kind !== "run" || entry.state !== "begin" || entry.after !== undefined)
+        broken.push(`${escapeControls(entry.run)}: its beginning is missing, before ${placeOf(entry)}`);
+      continue;
+    }
+    const isSealed = entry.after !== undefined || run.last.entry.after !== undefined;
+    if (isSealed && entry.after !== sealOf(run.last.text))
+      broken.push(`${escapeControls(entry.run)}, between ${placeOf(run.last.entry)} and ${placeOf(entry)}`);
+    run.hasSeals ||= isSealed;
+    run.last = line;
   }
-  return broken;
+  const all = [...runs.values()];
+  // A run's first line never has a seal.
+  const bare = all.filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first).map(({ first }) => first);
+  for (const { run } of bare.filter(writesSeals))
+    broken.push(`${escapeControls(run)} has no seals, although its version writes them`);
+  return {
+    broken,
+    unsealed: bare.filter((first) => !writesSeals(first)).map(({ run }) => escapeControls(run)),
+    sealed: all.filter(({ hasSeals }) => hasSeals).length,
+  };
+}
+
+/** The commits of the releases 0.2.0 and 0.12.0. In a checkout they recorded their commit, and no version. */
+const sealingCommits = ["ede7d90", "b761816e"];
+
+/** Seals came with 0.2.0. False where a run's first line does not show its version. */
+function writesSeals(first: RecordEntry): boolean {
+  const { program = "", version } = first as Partial<RunBegins>;
+  const [, major, minor] = /^(?:version )?(\d+)\.(\d+)\./.exec(version ?? program) ?? [];
+  return Number(major) > 0 || Number(minor) >= 2 || sealingCommits.some((commit) => program.startsWith(commit));
 }
 
 /** What the journals have, beside the record. */
@@ -44,13 +66,15 @@ export interface RecordComparison {
 
 /** @param journals host → its lines */
 export function compareWithJournals(
-  lines: readonly string[],
+  lines: Iterable<string>,
   journals: Readonly<Record<string, readonly string[]>>,
 ): RecordComparison {
   const expected = new Set<string>();
   const commands = new Map<string, string>();
   const whole = new Set<string>();
+  const inJournals = new Set([...entriesIn(Object.values(journals).flat())].map(({ entry }) => entry.run));
   for (const { entry } of entriesIn(lines)) {
+    if (!inJournals.has(entry.run)) continue;
     if (entry.kind === "run" && entry.state === "begin") whole.add(entry.run);
     if (entry.kind === "gap") whole.delete(entry.run);
     // journals have no line of a command's beginning: its end has the command there
@@ -64,11 +88,14 @@ export function compareWithJournals(
   for (const [host, journal] of Object.entries(journals))
     for (const { text, entry } of entriesIn(journal))
       if (expected.has(text)) same += 1;
-      else if (whole.has(entry.run)) others.push(`${host}, ${entry.run}, ${time(entry)}: ${entryInWords(entry)}`);
+      else if (whole.has(entry.run))
+        others.push(`${host}, ${escapeControls(entry.run)}, ${time(entry)}: ${entryInWords(entry)}`);
   return { same, others };
 }
 
 const time = ({ at }: RecordEntry): string => escapeControls(at.slice(11, 19));
+
+const placeOf = (entry: RecordEntry): string => `${time(entry)} (${entryInWords(entry)})`;
 
 function entryInWords(entry: RecordEntry): string {
   const about = "title" in entry ? entry.title : "what" in entry ? entry.what : entry.kind;

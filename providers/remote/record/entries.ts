@@ -23,6 +23,8 @@ export interface RunBegins {
   readonly pid: number;
   /** The program's git commit, with `+changes` if its files differ; outside a work tree, its version. */
   readonly program: string;
+  /** Its version, also in a work tree; absent before 0.13.0. */
+  readonly version?: string;
   readonly project?: string;
   readonly stack?: string;
   /** The approved plan that it was held to. */

@@ -19,16 +19,18 @@ interface BeginAndEnd<B, E> {
   end?: Stamped<E>;
 }
 
-export interface RecordedRun {
+/** What is kept of every run while a whole transcript is read. It does not grow with the run's lines. */
+export interface RunSummary {
   readonly run: string;
+  /** Its id with the date in front. In ten years of nightly backups, two runs may well get the same id. */
+  readonly dated: string;
   /** Undefined: its first line is missing. */
   begin?: Stamped<RunBegins>;
   end?: Stamped<RunEnds>;
-  /** In the order in which they began; by their numbers. */
-  readonly steps: Map<number, BeginAndEnd<StepBegins, StepEnds>>;
-  readonly commands: Map<number, BeginAndEnd<CommandBegins, CommandEnds>>;
-  readonly resources: Stamped<ResourceEnds>[];
-  readonly hosts: Stamped<HostNote>[];
+  stepCount: number;
+  commandCount: number;
+  /** Steps of which no end was written, by their numbers. */
+  readonly openSteps: Map<number, StepBegins>;
   /** Lines that it could not write. */
   missed: number;
   /** When its last line was written. */
@@ -37,46 +39,99 @@ export interface RecordedRun {
   fromJournals?: true;
 }
 
-export interface RecordedRuns {
+export interface RecordedRun extends RunSummary {
+  /** In the order in which they began; by their numbers. */
+  readonly steps: Map<number, BeginAndEnd<StepBegins, StepEnds>>;
+  readonly commands: Map<number, BeginAndEnd<CommandBegins, CommandEnds>>;
+  readonly resources: Stamped<ResourceEnds>[];
+  readonly hosts: Stamped<HostNote>[];
+}
+
+export interface RecordedRuns<Run = RecordedRun> {
   /** In the order in which they began. */
-  readonly runs: RecordedRun[];
+  readonly runs: Run[];
   /** Lines that are not ours, or not whole. */
   readonly unread: number;
 }
 
-/** Kinds and states that are not known (a later version's) are passed over. */
-export function readRecord(lines: Iterable<string>): RecordedRuns {
-  const runs = new Map<string, RecordedRun>();
-  let unread = 0;
-  for (const line of lines) {
-    if (line === "") continue;
-    const entry = readEntry(line);
-    if (entry === undefined) unread += 1;
-    else addEntry(runs, entry);
+/** A whole line of ours. */
+export interface EntryLine {
+  readonly text: string;
+  readonly entry: RecordEntry;
+  /** @see RunSummary.dated */
+  readonly dated: string;
+}
+
+/** Parses the lines that are not empty; one that is not ours, or not whole, has only its text. */
+export function* parseRecordLines(lines: Iterable<string>): Iterable<EntryLine | Pick<EntryLine, "text">> {
+  const datedIds = new Map<string, string>();
+  for (const text of lines) {
+    const entry = readEntry(text);
+    if (entry !== undefined) {
+      const known = entry.kind === "run" && entry.state === "begin" ? undefined : datedIds.get(entry.run);
+      const dated = known ?? `${entry.at.slice(0, 10).replaceAll("-", "")}-${entry.run}`;
+      datedIds.set(entry.run, dated);
+      yield { text, entry, dated };
+    } else if (text !== "") yield { text };
   }
+}
+
+/** For a transcript of any length. */
+export const summarizeRecord = (lines: Iterable<string>): RecordedRuns<RunSummary> =>
+  collectRuns(lines, emptySummary, addToSummary);
+
+/** With every step and command. Kinds and states that are not known (a later version's) are passed over. */
+export const readRecord = (lines: Iterable<string>): RecordedRuns => collectRuns(lines, emptyRun, addToRun);
+
+function collectRuns<Run>(
+  lines: Iterable<string>,
+  create: (line: EntryLine) => Run,
+  add: (run: Run, entry: RecordEntry) => void,
+): RecordedRuns<Run> {
+  const runs = new Map<string, Run>();
+  let unread = 0;
+  for (const line of parseRecordLines(lines))
+    if ("entry" in line) {
+      const run = runs.get(line.dated) ?? create(line);
+      runs.set(line.dated, run);
+      add(run, line.entry);
+    } else unread += 1;
   return { runs: [...runs.values()], unread };
 }
 
 /** Undefined: not ours, or not whole. */
 export function readEntry(line: string): RecordEntry | undefined {
+  let value: unknown;
   try {
-    // in a journal's shortened line each list is one text, an empty list an empty one
-    const value: unknown = JSON.parse(line, (key, field: unknown) =>
-      lists.has(key) && isText(field) ? [field].filter((text) => text !== "") : field,
-    );
-    if (typeof value !== "object" || value === null) return undefined;
-    const { at, run, kind } = value as Partial<globalThis.Record<string, unknown>>;
-    const isOurs = [at, run, kind].every((field) => typeof field === "string") && Object.entries(value).every(fits);
-    return isOurs ? (value as RecordEntry) : undefined;
+    value = JSON.parse(line);
   } catch {
     return undefined;
   }
+  if (typeof value !== "object" || value === null) return undefined;
+  const fields = value as Record<string, unknown>;
+  // in a journal's shortened line each list is one text, an empty list an empty one
+  for (const key of lists) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
+  const isOurs = ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(fits);
+  return isOurs && isWhole(fields) ? (value as RecordEntry) : undefined;
 }
+
+/** The fields that pages rely on, by kind, and by kind and state. */
+const requiredFields = new Map([
+  ["step", ["host", "title"]],
+  ["command begin", ["command"]],
+  ["host", ["reason"]],
+]);
+
+const isWhole = (fields: Readonly<Record<string, unknown>>): boolean =>
+  [fields["kind"] as string, [fields["kind"], fields["state"]].join(" ")].every((sort) =>
+    (requiredFields.get(sort) ?? []).every((key) => key in fields),
+  );
 
 const numbers = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
 const lists = new Set(["leaves", "stays", "members", "nodes", "returns"]);
 const texts = new Set(
-  "resource does host title what command result outcome reason user sudo from machine program plan after".split(" "),
+  `state resource does host title what command result outcome reason user sudo from machine
+  program version plan after`.split(/\s+/),
 );
 const isText = (value: unknown): boolean => typeof value === "string";
 
@@ -87,31 +142,44 @@ function fits([key, value]: [string, unknown]): boolean {
   return isText(value) || (typeof value === "object" && !texts.has(key));
 }
 
-/** Typed loosely: entries of a later version may have other kinds. */
-const isGap = (entry: { readonly kind: string }): boolean => entry.kind === "gap";
-
-const empty = (run: string): RecordedRun => ({
-  run,
-  steps: new Map(),
-  commands: new Map(),
-  resources: [],
-  hosts: [],
+const emptySummary = ({ entry, dated }: EntryLine): RunSummary => ({
+  run: entry.run,
+  dated,
+  stepCount: 0,
+  commandCount: 0,
+  openSteps: new Map(),
   missed: 0,
   last: "",
 });
 
-function addEntry(runs: Map<string, RecordedRun>, entry: RecordEntry): void {
-  const run = runs.get(entry.run) ?? empty(entry.run);
-  runs.set(entry.run, run);
+const emptyRun = (line: EntryLine): RecordedRun => ({
+  ...emptySummary(line),
+  steps: new Map(),
+  commands: new Map(),
+  resources: [],
+  hosts: [],
+});
+
+function addToSummary(run: RunSummary, entry: RecordEntry): void {
   run.last = entry.at;
   if (entry.kind === "run") {
     if (entry.state === "begin") run.begin = entry;
     else run.end = entry;
-  } else if (entry.kind === "step") addBeginOrEnd(run.steps, entry.step, entry);
+  } else if (entry.kind === "step") {
+    if (!run.openSteps.delete(entry.step)) run.stepCount += 1;
+    if (entry.state === "begin") run.openSteps.set(entry.step, entry);
+  } else if (entry.kind === "command") {
+    // One line of each has the command: its beginning in the transcript, its end in a journal.
+    if (entry.command !== undefined) run.commandCount += 1;
+  } else if (entry.kind === "gap") run.missed += entry.missed;
+}
+
+function addToRun(run: RecordedRun, entry: RecordEntry): void {
+  addToSummary(run, entry);
+  if (entry.kind === "step") addBeginOrEnd(run.steps, entry.step, entry);
   else if (entry.kind === "command") addBeginOrEnd(run.commands, entry.id, entry);
   else if (entry.kind === "resource") run.resources.push(entry);
   else if (entry.kind === "host") run.hosts.push(entry);
-  else if (isGap(entry)) run.missed += entry.missed;
 }
 
 /** Where the beginning is missing (a gap in the record), it is made up from the end. */
@@ -128,20 +196,16 @@ function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>
   }
 }
 
-/** Steps of which no end was written. */
-const stepsWithoutEnd = (run: RecordedRun): BeginAndEnd<StepBegins, StepEnds>[] =>
-  [...run.steps.values()].filter(({ end }) => end === undefined);
-
 /**
  * How a run ended, in words.
  * @param isAlive its process is still there
  */
-export function runEndInWords(run: RecordedRun, isAlive: boolean): string {
+export function runEndInWords(run: RunSummary, isAlive: boolean): string {
   const gap = run.missed > 0 ? `, ${run.missed} lines missing` : "";
   if (run.end !== undefined) return `${run.end.result}${gap}`;
   if (run.fromJournals === true) return "unknown: it is in the hosts' journals alone";
-  const [first, ...more] = stepsWithoutEnd(run).map(
-    ({ begin }) => `${begin.resource} ${begin.number}/${begin.of} on ${begin.host}`,
+  const [first, ...more] = [...run.openSteps.values()].map(
+    (begin) => `${begin.resource} ${begin.number}/${begin.of} on ${begin.host}`,
   );
   const where = first === undefined ? "" : ` in ${first}${more.length === 0 ? "" : ` and ${more.length} more`}`;
   if (isAlive) return `under way${where}${gap}`;

@@ -8,7 +8,7 @@ import { Refusal, messageOf } from "../../text/refusal.ts";
 import { type RunResult, type StepBegins, type StepResult, beginningAndEnd, maskedReason } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { type OpenStep, type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";
-import { programVersion, runOrigin } from "./origin.ts";
+import { packageVersion, programVersion, runOrigin } from "./origin.ts";
 import { RecordWriter } from "./writer.ts";
 
 /** A step's place in the run. */
@@ -78,7 +78,7 @@ export class RunRecord {
   async #begin(subject: RunSubject): Promise<void> {
     const program = await programVersion();
     this.#since = performance.now();
-    this.#writer.open({ kind: "run", state: "begin", ...runOrigin(), program, ...subject });
+    this.#writer.open({ kind: "run", state: "begin", ...runOrigin(), program, version: packageVersion(), ...subject });
     this.#isOpen = true;
     for (const signal of signals) process.once(signal, this.#signalled);
   }

@@ -1,7 +1,7 @@
 /** The record for a terminal, bounded and escaped: a table of runs, or one run with its steps and commands. */
 import { escapeControls, firstOfList } from "../../text/quote.ts";
 import type { CommandBegins, CommandEnds } from "./entries.ts";
-import { type RecordedRun, runEndInWords } from "./read.ts";
+import { type RecordedRun, type RunSummary, runEndInWords } from "./read.ts";
 
 /** Characters of a line. */
 const widest = 300;
@@ -24,21 +24,21 @@ const took = (seconds: number | undefined): string => (seconds === undefined ? "
 const commit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
 const namesInShort = (all: readonly string[] = []): string => (all.length > 0 ? firstOfList(all, 3) : "–");
 
-export function whoRan({ begin }: RecordedRun): string {
+export function whoRan({ begin }: RunSummary): string {
   if (begin === undefined) return "unknown";
   const from = begin.from === undefined ? "" : ` from ${begin.from}`;
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
 }
 
 /** Masters, hosts whose member of etcd leaves, and nodes. */
-export const whoLeaves = ({ begin }: Pick<RecordedRun, "begin">): string[] => [
+export const whoLeaves = ({ begin }: Pick<RunSummary, "begin">): string[] => [
   ...(begin?.leaves ?? []),
   ...(begin?.members ?? []),
   ...(begin?.nodes ?? []),
 ];
 
 /** One line a run, in their order. @param isAlive whether the process of a run is still there */
-export function runTable(runs: readonly RecordedRun[], isAlive: (run: RecordedRun) => boolean): string[] {
+export function runTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
   const heads = ["run", "began (UTC)", "who", "program", "leaves", "steps", "commands", "end"];
   const rows = runs.map((run) => [
     run.run,
@@ -46,8 +46,8 @@ export function runTable(runs: readonly RecordedRun[], isAlive: (run: RecordedRu
     whoRan(run),
     commit(run.begin?.program ?? "unknown"),
     run.begin?.only === "backup" ? "– (backup)" : namesInShort(run.begin && whoLeaves(run)),
-    String(run.steps.size),
-    String(run.commands.size),
+    String(run.stepCount),
+    String(run.commandCount),
     runEndInWords(run, isAlive(run)),
   ]);
   return alignedColumns([heads, ...rows].map((row) => row.map(shown)));

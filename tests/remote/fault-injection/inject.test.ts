@@ -200,7 +200,6 @@ it("a backup that is struck by every kind leaves no set under a final name; the 
           archive: file("archive"),
           run: name,
           date: "20261130",
-          keep: 7,
           say: () => undefined,
           kind: "etcd-config",
           content,

@@ -199,7 +199,7 @@ describe("an rc file that prints", () => {
 
 describe("a backup folder that cannot take it", () => {
   const order = (directory: string) => {
-    const more = { archive: join(sshd.folder, "archive"), run: "1", date: "20261130", keep: 7, say: () => undefined };
+    const more = { archive: join(sshd.folder, "archive"), run: "1", date: "20261130", say: () => undefined };
     return {
       directory,
       ...more,

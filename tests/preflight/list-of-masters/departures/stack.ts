@@ -53,7 +53,7 @@ interface State {
   readonly outputs: Outputs;
 }
 
-const harmless: readonly Step["do"][] = ["backup", "snapshot", "prove-cluster", "report"];
+const harmless: readonly Step["do"][] = ["backup", "snapshot", "prune", "prove-cluster", "report"];
 const inventoryAt = "192.168.55.4";
 
 const stackSettingsFrom = ({

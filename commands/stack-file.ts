@@ -1,0 +1,104 @@
+/** Chooses the stack for a command that runs without the engine, and reads its configuration as the engine would. */
+import { existsSync, readdirSync } from "node:fs";
+import { basename, extname, join, resolve } from "node:path";
+import { mapValues } from "../providers/collections.ts";
+import { refuseUnreadKeys } from "../providers/settings.ts";
+import { isCheckout, programRoot } from "../providers/text/own-command.ts";
+import { Refusal, refusedAt } from "../providers/text/refusal.ts";
+import { projectFileIn } from "./project.ts";
+import { isYamlMapping, readYamlMapping } from "./yaml-file.ts";
+
+export interface StackChoice {
+  /** Name of the stack. */
+  readonly stack?: string | undefined;
+  /** Or its file. */
+  readonly configFile?: string | undefined;
+}
+
+export interface PulumiProject {
+  readonly name: string;
+  /** The folder of the stacks' files. */
+  readonly stackFolder: string;
+  /** Their ending, with the dot: that of the project's file. */
+  readonly ending: string;
+  /** Values for the keys that a stack does not set. */
+  readonly defaults: Readonly<Record<string, unknown>>;
+  /** The stack that a checkout brings along. It is chosen only if there is no other. */
+  readonly exampleStack: string | undefined;
+}
+
+/** @throws Refusal when the project's file cannot be read */
+export function readProject(folder: string): PulumiProject {
+  const file = projectFileIn(folder);
+  const { name, stackConfigDir, config } = file === undefined ? {} : readYamlMapping(file);
+  return {
+    name: typeof name === "string" ? name : "openshift-masters",
+    stackFolder: resolve(folder, typeof stackConfigDir === "string" ? stackConfigDir : "."),
+    ending: file === undefined ? ".yaml" : extname(file),
+    exampleStack: isCheckout && folder === programRoot ? "prod" : undefined,
+    defaults: mapValues(isYamlMapping(config) ? config : {}, (entry) =>
+      isYamlMapping(entry) ? (entry["default"] ?? entry["value"]) : entry,
+    ),
+  };
+}
+
+/** Undefined for a file that is not named as a stack's. */
+const stackNameOf = (file: string): string | undefined => /^Pulumi\.(.+)\.(?:ya?ml|json)$/.exec(basename(file))?.[1];
+
+/**
+ * The stack of the options, else that of `PULUMI_STACK`, else the only one. `pulumi stack select` is ignored: a cron job
+ * would follow whoever selected last.
+ * @throws Refusal when it is not clear which
+ */
+export function chooseStack(
+  project: PulumiProject,
+  { stack, configFile }: StackChoice,
+  fromEnvironment: string | undefined,
+): { name: string | undefined; file: string } {
+  const existing = (file: string): string => {
+    if (existsSync(file)) return file;
+    throw new Refusal(
+      "settings",
+      `there is no configuration ${file}; name the stack with --stack, or its file with --config-file`,
+    );
+  };
+  if (configFile !== undefined) return { name: stack ?? stackNameOf(configFile), file: existing(configFile) };
+  const name = stack ?? (fromEnvironment || onlyStack(project));
+  // A full name is organization/project/stack.
+  const file = join(project.stackFolder, `Pulumi.${name.replace(/^.*\//, "")}${project.ending}`);
+  return { name, file: existing(file) };
+}
+
+function onlyStack({ stackFolder, ending, exampleStack }: PulumiProject): string {
+  const files = existsSync(stackFolder) ? readdirSync(stackFolder).filter((name) => name.endsWith(ending)) : [];
+  const all = files.flatMap((file) => stackNameOf(file) ?? []).sort();
+  const stacks = all.length > 1 ? all.filter((name) => name !== exampleStack) : all;
+  const [stack, ...more] = stacks;
+  if (stack === undefined)
+    throw new Refusal(
+      "settings",
+      `there is no configuration Pulumi.<stack>${ending} in ${stackFolder}: run this in the project's folder, or name that folder with --cwd`,
+    );
+  if (more.length > 0)
+    throw new Refusal(
+      "settings",
+      `there are several stacks (${stacks.join(", ")}): name one with --stack, or set PULUMI_STACK`,
+    );
+  return stack;
+}
+
+/** The keys as the program would see them: with their namespace, and with the project's defaults. @throws Refusal */
+export function readStackConfig(
+  file: string,
+  { name, defaults }: Pick<PulumiProject, "name" | "defaults"> = { name: "openshift-masters", defaults: {} },
+): Record<string, unknown> {
+  const config = readYamlMapping(file)["config"] ?? {};
+  if (!isYamlMapping(config))
+    throw new Refusal("settings", `${file}: expected keys with their values below \`config:\``);
+  const fullKey = (key: string): string => (key.includes(":") ? key.replace(":config:", ":") : `${name}:${key}`);
+  const all = Object.fromEntries(
+    [...Object.entries(defaults), ...Object.entries(config)].map(([key, value]) => [fullKey(key), value]),
+  );
+  refusedAt(file, () => refuseUnreadKeys(Object.keys(all)));
+  return all;
+}

@@ -1,0 +1,52 @@
+/** Reads the transcript line by line: after years of nightly backups it has hundreds of megabytes. */
+import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { errorCode } from "../providers/remote/host/errors.ts";
+import { Refusal } from "../providers/text/refusal.ts";
+
+/** Bytes. A longer line is none of ours, and is returned in pieces of this size. */
+const longestRecordLine = 2 ** 20;
+
+const unreadableRecord = (path: string, why: string): Refusal =>
+  new Refusal(
+    "usage",
+    `cannot read the record ${path} (${why}): check that file, or name another folder with --archive`,
+  );
+
+/**
+ * The lines that the file has now; each iteration reads them again. Undefined if there is no file.
+ * @throws Refusal when it cannot be read
+ */
+export function transcriptLines(path: string): Iterable<string> | undefined {
+  let stats;
+  try {
+    stats = statSync(path);
+    if (stats.isFile()) closeSync(openSync(path, "r"));
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return undefined;
+    throw unreadableRecord(path, errorCode(error));
+  }
+  if (!stats.isFile()) throw unreadableRecord(path, "it is not a file");
+  const { size } = stats;
+  return { [Symbol.iterator]: () => readLines(path, size) };
+}
+
+function* readLines(path: string, size: number): Generator<string> {
+  const file = openSync(path, "r");
+  const buffer = Buffer.allocUnsafe(longestRecordLine);
+  try {
+    for (let position = 0; position < size;) {
+      const chunk = buffer.subarray(0, readSync(file, buffer, 0, Math.min(buffer.length, size - position), position));
+      if (chunk.length === 0) return;
+      let start = 0;
+      for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10, start)) {
+        // A copy that went through Windows has a carriage return there, which is not part of what was sealed.
+        yield chunk.toString("utf8", start, chunk[end - 1] === 13 ? end - 1 : end).replace(/^\uFEFF/, "");
+        start = end + 1;
+      }
+      if (start === 0) yield chunk.toString("utf8");
+      position += start || chunk.length;
+    }
+  } finally {
+    closeSync(file);
+  }
+}

@@ -1,0 +1,49 @@
+/** Reads a file of Pulumi's configuration. No error quotes its content, which may be a secret. */
+import { readFileSync, statSync } from "node:fs";
+import { LineCounter, parseDocument } from "yaml";
+import { errorCode } from "../providers/remote/host/errors.ts";
+import { Refusal } from "../providers/text/refusal.ts";
+
+/** Bytes; a stack with a thousand nodes has 100 KiB. */
+const largestConfiguration = 4 * 2 ** 20;
+
+export const isYamlMapping = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+
+/** An empty file is an empty mapping. @throws Refusal with the file and the line */
+export function readYamlMapping(file: string): Record<string, unknown> {
+  const lineCounter = new LineCounter();
+  const options = { lineCounter, merge: true, prettyErrors: false, logLevel: "error" } as const;
+  const document = parseDocument(readText(file), options);
+  const [error] = document.errors;
+  if (error !== undefined) {
+    const { line, col } = lineCounter.linePos(error.pos[0]);
+    const kind = error.code.toLowerCase().replaceAll("_", " ");
+    throw new Refusal("settings", `${file} is not valid YAML at line ${line}, column ${col} (${kind}): fix that line`);
+  }
+  let content: unknown;
+  try {
+    content = document.toJS() ?? {};
+  } catch {
+    throw new Refusal("settings", `${file} has a YAML alias that cannot be resolved: quote values that start with *`);
+  }
+  if (isYamlMapping(content)) return content;
+  throw new Refusal("settings", `${file} is not a YAML mapping: check that it is the right file`);
+}
+
+/** Like pulumi, it accepts UTF-16 with a byte order mark. */
+function readText(file: string): string {
+  let why = `it is not a file of at most ${largestConfiguration / 2 ** 20} MiB`;
+  try {
+    const stats = statSync(file);
+    // A pipe is accepted, for `--config-file <(…)`.
+    if ((stats.isFile() || stats.isFIFO()) && stats.size <= largestConfiguration) {
+      const bytes = readFileSync(file);
+      const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
+      return new TextDecoder(encoding).decode(bytes);
+    }
+  } catch (error) {
+    why = errorCode(error);
+  }
+  throw new Refusal("settings", `cannot read the configuration ${file} (${why}): check its name and permissions`);
+}

@@ -1,0 +1,43 @@
+/** Runs the command line in a process of its own, and writes projects for it. */
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after } from "node:test";
+import { projectText } from "../../commands/init/files.ts";
+
+export const cliWords = ["--disable-warning=ExperimentalWarning", join(import.meta.dirname, "../../commands/cli.ts")];
+
+export interface CliResult {
+  readonly status: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export function runCli(words: readonly string[], more: Readonly<Record<string, string>> = {}): CliResult {
+  const env = { ...process.env, PULUMI_STACK: undefined, ...more };
+  const options = { encoding: "utf8", env, maxBuffer: 2 ** 26 } as const;
+  const { status, stdout, stderr } = spawnSync(process.execPath, [...cliWords, ...words], options);
+  return { status, stdout, stderr };
+}
+
+const projects = realpathSync(mkdtempSync(join(tmpdir(), "projects-")));
+after(() => rmSync(projects, { recursive: true, force: true }));
+
+/** A new folder with a Pulumi.yaml and these files. */
+export function writeProject(files: Readonly<Record<string, string | Buffer>>): string {
+  const folder = mkdtempSync(join(projects, "project-"));
+  for (const [name, content] of Object.entries({ "Pulumi.yaml": projectText(), ...files })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), content);
+  }
+  return folder;
+}
+
+/** A stack whose key is missing, so that no command ever connects to its master. */
+export const stackText = (archive = "./backups"): string => `config:
+  openshift-masters:ssh: { privateKeyPath: ./no-key, knownHosts: ./no-hosts }
+  openshift-masters:masters: { m0: { address: 127.0.0.1 } }
+  openshift-masters:inventory: { path: ./hosts }
+  openshift-masters:backup: { archive: ${archive} }
+`;

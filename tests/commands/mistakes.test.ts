@@ -1,0 +1,85 @@
+/** A user's mistake gets a sentence: no stack trace, and no line of the configuration, which may hold a secret. */
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { openSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { test } from "node:test";
+import { readStackConfig } from "../../commands/stack-file.ts";
+import { settingsFromConfig } from "../../commands/stack-settings.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import { sha256Hex } from "../../providers/text/sha256.ts";
+import { cliWords, writeProject, runCli, stackText } from "./cli.ts";
+
+const project = writeProject({
+  "Pulumi.prod.yaml": stackText(),
+  "empty.yaml": "config:\n",
+  "noise.tar.gz": "noise",
+  "folder/transcript.jsonl/file": "",
+});
+
+const mistakes: [words: string, says: RegExp][] = [
+  ["doctor --html --output missing/doctor.html", /^cannot write \S+missing\/doctor\.html \(ENOENT\)/],
+  ["drill --output missing/drill.txt", /^cannot write \S+missing\/drill\.txt \(ENOENT\)/],
+  ["plan --schema --output /dev/full", /^cannot write \/dev\/full \(ENOSPC\)/],
+  ["plan --schema --output folder", /^cannot write folder \(EISDIR\)/],
+  [`restore --host m0 --from gone.tar --sha256 ${"0".repeat(64)}`, /^cannot read the archive \S+gone\.tar \(ENOENT/m],
+  [`restore --host m0 --from noise.tar.gz --sha256 ${sha256Hex("noise")}`, /^cannot read the archive \S+noise/m],
+  ["backup --config-file empty.yaml", /empty\.yaml has no openshift-masters:masters/],
+  ["backup --config-file folder", /^cannot read the configuration \S+folder \(it is not a file/m],
+  ["record --archive folder", /^cannot read the record \S+transcript\.jsonl \(it is not a file\)/],
+  ["backup -C missing", /^cannot change to the folder "missing" \(ENOENT\)/],
+  ["constructor", /unknown command "constructor"/],
+  ["toString", /unknown command "toString"/],
+];
+for (const [words, says] of mistakes)
+  test(words, () => {
+    const { status, stderr } = runCli(["-C", project, ...words.split(" ")]);
+    assert.match(stderr, says);
+    assert.doesNotMatch(stderr, /^\s+at /m);
+    assert.notEqual(status, 0);
+  });
+
+test("a closed pipe ends the output quietly; a full disk is reported", async () => {
+  const words = [...cliWords, "plan", "--schema"];
+  const child = spawn(process.execPath, words);
+  child.stdout.destroy();
+  const [stderr, [status]] = await Promise.all([text(child.stderr), once(child, "close") as Promise<[number]>]);
+  assert.deepEqual([stderr, status], ["", 0]);
+  const full = spawnSync(process.execPath, words, { stdio: ["ignore", openSync("/dev/full", "w")], encoding: "utf8" });
+  assert.match(full.stderr, /^cannot write the output \(ENOSPC[^\n]*\n$/);
+  assert.equal(full.status, 1);
+});
+
+const brokenLines: [line: string, says: RegExp][] = [
+  ["{ sshPassphrase: CANARY, user: root", /Pulumi\.prod\.yaml is not valid YAML at line \d+, column \d+ \(/],
+  ["{ sshPassphrase: CANARY, sshPassphrase: CANARY }", /at line 2, column \d+ \(duplicate key\)/],
+  ['{ sshPassphrase: "CANARY\\q" }', /at line 2, column \d+ \(bad dq escape\)/],
+  ["{ sshPassphrase: *CANARY }", /alias that cannot be resolved/],
+  ["{ sshPassphrase:CANARY }", /ssh\.sshPassphrase:\(not shown\): there is no such key/],
+  ["{ sshPassphrase CANARY }", /there is no such key/],
+  ["{ sshPasphrase: CANARY }", /ssh\.sshPasphrase: there is no such key/],
+  ["sshPassphrase=CANARY", /openshift-masters:ssh: .*expected object/],
+  ["[{ sshPassphrase: CANARY }]", /openshift-masters:ssh: .*expected object/],
+];
+for (const [line, says] of brokenLines)
+  test(`ssh: ${line}`, () => {
+    const folder = writeProject({ "Pulumi.prod.yaml": stackText().replace(/(?<=:ssh: ).*/, line) });
+    assert.throws(
+      () => settingsFromConfig(readStackConfig(join(folder, "Pulumi.prod.yaml")), {}),
+      (error) => {
+        assert.ok(error instanceof Refusal, String(error));
+        assert.match(error.message, says);
+        assert.doesNotMatch(error.message, /CANARY/);
+        return true;
+      },
+    );
+  });
+
+test("a warning of the YAML parser does not quote the line either", () => {
+  const folder = writeProject({
+    "Pulumi.prod.yaml": stackText().replace("{ priv", "{ sshPassphrase: !CANARY x, priv"),
+  });
+  assert.deepEqual(runCli(["record", "--quiet", "-C", folder], { NODE_NO_WARNINGS: "" }).stderr, "");
+});

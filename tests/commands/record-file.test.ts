@@ -1,0 +1,128 @@
+/** `record` on transcripts that are long, cut or altered. */
+import assert from "node:assert/strict";
+import { appendFileSync, existsSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { recordHtml } from "../../commands/documents/record-html.ts";
+import { evidenceOf } from "../../commands/evidence.ts";
+import { proveRecord } from "../../commands/recorded-lines.ts";
+import { readRecord } from "../../providers/remote/record/read.ts";
+import { runStory, runTable } from "../../providers/remote/record/show.ts";
+import { type CliResult, writeProject, runCli, stackText } from "./cli.ts";
+import { nightlyRun, sealedRun } from "./sealed-run.ts";
+
+const retirement = sealedRun("120000-aaaaaa", 1, { leaves: ["m3"] });
+const withoutSeals = (lines: readonly string[]): string[] => lines.map((line) => line.replace(/"after":"\w+",/, ""));
+const folderWith = (lines: readonly string[]): string => writeProject({ "transcript.jsonl": `${lines.join("\n")}\n` });
+const recordOf = (lines: readonly string[], ...words: string[]): CliResult =>
+  runCli(["record", "--archive", folderWith(lines), ...words]);
+
+test("a retirement is found behind more nightly backups than fit into memory", () => {
+  const folder = folderWith(retirement);
+  for (let night = 2; night < 1000; night += 1)
+    appendFileSync(join(folder, "transcript.jsonl"), `${nightlyRun(night).join("\n")}\n`);
+  // The transcript has 80 MiB.
+  const record = (...words: string[]): string => {
+    const ran = runCli(["record", "--archive", folder, ...words], { NODE_OPTIONS: "--max-old-space-size=64" });
+    assert.equal(ran.status, 0, ran.stderr);
+    return ran.stdout;
+  };
+  assert.match(record("120000"), /^who +ops@vm[^]*^leaves +m3$/m);
+  assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*no seal is broken/);
+  assert.match(record(), /^949 earlier runs[^]* 1 +35 +done\n$/);
+});
+
+test("two runs that got the same id on different days are two runs", () => {
+  const lines = [...sealedRun("021500-bbbbbb", 1), ...sealedRun("021500-bbbbbb", 900)];
+  const { status, stdout } = recordOf(lines);
+  assert.deepEqual([status, stdout.match(/^021500-bbbbbb/gm)?.length], [0, 2]);
+  assert.match(recordOf(lines, "021500-bbbbbb").stdout, /m0: day 900$/m);
+  assert.match(recordOf(lines, "20260101-021500-bbbbbb").stdout, /m0: day 1$/m);
+});
+
+test("a run without its beginning is altered, on the terminal and on the page", () => {
+  const [first = "", ...rest] = retirement;
+  for (const lines of [rest.slice(2), [first.slice(0, 60), ...rest], withoutSeals(rest)])
+    assert.match(proveRecord(lines).lines.join("\n"), /^ALTERED.*\n {2}120000-aaaaaa: its beginning is missing/);
+  for (const words of [[], ["--html"]]) {
+    const { status, stdout } = recordOf([first.slice(0, 60), ...rest], ...words);
+    assert.equal(status, 1);
+    assert.match(stdout, /ALTERED/);
+    assert.match(stdout, /1 lines are cut short, or not ours/);
+    assert.doesNotMatch(stdout, /no seal is broken/);
+  }
+});
+
+test("a run without seals is altered if its version wrote them; an older one only says so", () => {
+  const bare = (begin: object): string[] => withoutSeals(sealedRun("120000-aaaaaa", 1, begin));
+  const commit = (start: string): string => start.padEnd(40, "0");
+  for (const begin of [
+    ...["version 0.2.0", "version 0.12.0", "version 1.0.0", commit("b761816e")].map((program) => ({ program })),
+    { program: `${commit("1234567")}+changes`, version: "0.13.0" },
+  ])
+    assert.match(proveRecord(bare(begin)).lines.join("\n"), /^ALTERED.*\n.* has no seals, although its version/);
+  for (const program of ["version 0.1.0", commit("3785390"), "unknown"]) {
+    const { good, sealed, lines } = proveRecord(bare({ program }));
+    assert.deepEqual([good, sealed, lines.length], [true, false, 1]);
+  }
+  for (const words of [[], ["--html"]]) {
+    const { status, stdout } = recordOf(bare({ program: "version 0.1.0" }), ...words);
+    assert.equal(status, 0);
+    assert.match(stdout, /120000-aaaaaa has no seals/);
+  }
+});
+
+test("a transcript of noise is altered, even if it is one endless line", () => {
+  const { status, stderr } = recordOf(["noise", "x".repeat(3 * 2 ** 20)]);
+  assert.equal(status, 1);
+  assert.match(stderr, /^ALTERED: none of the \d lines of \S+ can be read/);
+});
+
+test("a transcript that was copied through Windows keeps its seals", () => {
+  const { status, stdout } = recordOf(retirement.map((line, at) => `${at === 0 ? "\uFEFF" : ""}${line}\r`));
+  assert.equal(status, 0, stdout);
+});
+
+test("a folder without a transcript is refused when it was named, or when a page is wanted", () => {
+  const folder = writeProject({ "Pulumi.prod.yaml": stackText() });
+  for (const words of [
+    ["--archive", "typo"],
+    ["--html", "--output", "done.html"],
+  ]) {
+    const { status, stderr } = runCli(["record", "--quiet", "-C", folder, ...words]);
+    assert.equal(status, 1);
+    assert.match(stderr, /^there is no (?:record \S+typo\/transcript\.jsonl: check|run in the record)/);
+  }
+  assert.ok(!existsSync(join(folder, "done.html")));
+});
+
+test("a dangling link beside the backups does not hinder the page", () => {
+  const folder = folderWith(retirement);
+  symlinkSync("nowhere", join(folder, "link"));
+  assert.equal(runCli(["record", "--archive", folder, "--html"]).status, 0);
+});
+
+test("escapes in an altered transcript reach neither the terminal nor the page", () => {
+  const hostile = "\x1b[2J\u202e";
+  const lines = sealedRun(`a${hostile}`, 1, { leaves: [hostile] }).filter((_, at) => at !== 2);
+  for (const words of [[], ["--html"]]) {
+    const { stdout, stderr } = recordOf(lines, ...words);
+    assert.match(stdout, /ALTERED[^]*a\\x1b\[2J\\u202e, between/);
+    assert.doesNotMatch(stdout + stderr, /[\x1b\u202e]/);
+  }
+});
+
+test("a line that lacks any one field, or has a list in its place, still gives a table, a story and a page", () => {
+  for (const [at, line] of retirement.entries())
+    for (const key of Object.keys(JSON.parse(line) as object))
+      for (const value of [undefined, [{}]]) {
+        const lines = retirement.with(at, JSON.stringify({ ...(JSON.parse(line) as object), [key]: value }));
+        const { runs } = readRecord(lines);
+        const run = runs[0] ?? assert.fail();
+        assert.equal(runTable(runs, () => false).length, 2);
+        assert.match([...runStory(run, false, true)].join("\n"), /120000-aaaaaa/);
+        const page = recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, run, () => false));
+        // The last line has no seal after it.
+        assert.match(page, at < retirement.length - 1 ? /ALTERED/ : /<h1>Retirement of m3/, `${at} ${key}`);
+      }
+});

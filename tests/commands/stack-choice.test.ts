@@ -1,0 +1,131 @@
+/** Which stack a command without the engine works on, and whether it reads that stack as `up` does. */
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { projectText } from "../../commands/init/files.ts";
+import { chooseStack, readProject, readStackConfig } from "../../commands/stack-file.ts";
+import { settingsFromConfig } from "../../commands/stack-settings.ts";
+import { programRoot } from "../../providers/text/own-command.ts";
+import { writeProject, runCli, stackText } from "./cli.ts";
+
+const two = writeProject({
+  "Pulumi.prod.yaml": stackText("./of-prod"),
+  "Pulumi.staging.yaml": stackText("./of-staging"),
+  "sub/folder/notes": "",
+});
+
+/** The folder of backups that `record` looks into. */
+function archiveOf(words: readonly string[], environment = {}): string {
+  const { status, stdout, stderr } = runCli(words, environment);
+  assert.equal(status, 0, stderr);
+  return /\((.*)\/transcript\.jsonl\)/.exec(stdout)?.[1] ?? stdout;
+}
+
+test("with two stacks, every command refuses to guess", () => {
+  for (const command of ["backup", "drill", "doctor", "record", "lock show", "restore --host m0 --from a.tar"]) {
+    const { status, stderr } = runCli([...command.split(" "), "--cwd", two]);
+    assert.equal(status, 1, command);
+    assert.match(stderr, /^there are several stacks \(prod, staging\): name one with --stack/, command);
+  }
+});
+
+test("the options come first, then PULUMI_STACK, then the only stack", () => {
+  const fileOf = (folder: string, choice: object, environment?: string): string =>
+    chooseStack(readProject(folder), choice, environment).file.replace(`${folder}/`, "");
+  const configFile = join(two, "Pulumi.staging.yaml");
+  assert.equal(fileOf(two, { configFile, stack: "prod" }, "prod"), "Pulumi.staging.yaml");
+  assert.equal(fileOf(two, { stack: "prod" }, "staging"), "Pulumi.prod.yaml");
+  assert.equal(fileOf(two, { stack: "acme/openshift-masters/prod" }), "Pulumi.prod.yaml");
+  assert.equal(archiveOf(["record", "-C", two], { PULUMI_STACK: "staging" }), join(two, "of-staging"));
+  assert.equal(fileOf(writeProject({ "Pulumi.prod.yaml": "" }), {}, ""), "Pulumi.prod.yaml");
+  assert.throws(() => fileOf(two, {}, "gone"), /there is no configuration \S+Pulumi\.gone\.yaml/);
+  assert.throws(() => fileOf(two, { stack: "" }, "prod"), /there is no configuration/);
+  assert.throws(() => fileOf(writeProject({}), {}), /run this in the project's folder, or name that folder with --cwd/);
+  const copy = writeProject({ "Pulumi.prod.yaml": "", "Pulumi.prod.old.yaml": "" });
+  assert.throws(() => fileOf(copy, {}), /several stacks \(prod, prod\.old\)/);
+});
+
+test("only the checkout's own `prod` is an example", () => {
+  assert.equal(readProject(programRoot).exampleStack, "prod");
+  assert.equal(readProject(two).exampleStack, undefined);
+  const chosen = (folder: string) => chooseStack({ ...readProject(folder), exampleStack: "prod" }, {}, undefined).name;
+  assert.deepEqual([chosen(two), chosen(writeProject({ "Pulumi.prod.yaml": "" }))], ["staging", "prod"]);
+});
+
+test("pulumi's spellings work, and a subfolder finds its project", () => {
+  for (const words of [
+    ["record", "-s", "prod", "--cwd", two],
+    ["record", "-sprod", `-C${two}`],
+    ["record", "-s=prod", `--cwd=${two}`],
+    ["-C", two, "--stack", "prod", "record"],
+    ["record", "-C", join(two, "sub/folder"), "--stack=prod"],
+    ["record", "-C", join(two, "sub"), "--config-file", "../Pulumi.prod.yaml"],
+  ])
+    assert.equal(archiveOf(words), join(two, "of-prod"), words.join(" "));
+});
+
+test("a path on the command line is relative to where the command was typed", () => {
+  runCli(["drill", "-s", "prod", "-C", join(two, "sub"), "--json", "--output", "drill.json"]);
+  assert.ok(existsSync(join(two, "sub/drill.json")));
+});
+
+test("the stack is named on stderr, unless --quiet", () => {
+  const words = ["record", "-C", two, "-s", "prod"];
+  assert.equal(runCli(words).stderr, `Stack: prod (${two}/Pulumi.prod.yaml)\n`);
+  assert.equal(runCli([...words, "--quiet"]).stderr, "");
+});
+
+test("a misspelt prefix is refused, as `up` refuses it", () => {
+  const folder = writeProject({
+    "Pulumi.prod.yaml": `${stackText()}  openshift-master:backup: { encrypt: ./a.pub }\n`,
+  });
+  const { status, stderr } = runCli(["backup", "--quiet", "-C", folder]);
+  assert.equal(status, 1);
+  assert.match(stderr, /Pulumi\.prod\.yaml: nothing reads openshift-master:backup: /);
+});
+
+test("the keys are those that the engine gives the program; the selected stack is not followed", () => {
+  const folder = writeProject({
+    "Pulumi.yaml": `${projectText("file://./state")}stackConfigDir: stacks
+config:
+  openshift-masters:restart: later
+  credentials: destroy
+  flannel: { default: { atOnce: 3 }, type: object }
+`,
+    "stacks/Pulumi.prod.yaml": `config:
+  masters:
+    m0: &first { address: 127.0.0.1, user: ops }
+    m1: { <<: *first, address: 127.0.0.2 }
+  backup: { encrypt: ./backup.pub }
+  credentials: keep
+  openshift-masters:config:inventory: { path: ./hosts }
+`,
+    "stacks/Pulumi.staging.yaml": stackText(),
+  });
+  mkdirSync(join(folder, "state"));
+  const project = readProject(folder);
+  const ours = readStackConfig(chooseStack(project, { stack: "prod" }, undefined).file, project);
+  const environment = { PULUMI_HOME: join(folder, "home"), PULUMI_CONFIG_PASSPHRASE: "x", PULUMI_BACKEND_URL: "" };
+  const pulumi = (...words: string[]): string => {
+    const { status, stdout, stderr } = runCli(["-C", folder, ...words], environment);
+    assert.equal(status, 0, stderr);
+    return stdout;
+  };
+  pulumi("stack", "select", "--create", "prod");
+  const engines = JSON.parse(pulumi("config", "--json")) as Record<string, { value: string; objectValue?: object }>;
+  assert.deepEqual(
+    ours,
+    Object.fromEntries(Object.entries(engines).map(([key, { value, objectValue }]) => [key, objectValue ?? value])),
+  );
+  assert.equal(settingsFromConfig(ours, {}).backup.encrypt, "./backup.pub");
+  assert.match(runCli(["record", "-C", folder], environment).stderr, /there are several stacks/);
+});
+
+test("a file as Windows saves it has the same keys", () => {
+  const read = (content: string | Buffer) =>
+    readStackConfig(join(writeProject({ "Pulumi.prod.yaml": content }), "Pulumi.prod.yaml"));
+  const text = `\uFEFF${stackText().replaceAll("\n", "\r\n")}`;
+  for (const content of [text, Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()])
+    assert.deepEqual(read(content), read(stackText()));
+});

@@ -26,8 +26,10 @@ export function evidenceOf(
   isAlive: (run: RunSummary) => boolean,
 ): RunEvidence {
   const attempts: [RunSummary, ...RunSummary[]] = [chosen];
-  for (const run of runs.slice(0, runs.indexOf(chosen)).toReversed()) {
-    if (run.begin?.only !== chosen.begin?.only) continue;
+  // A nightly backup stands alone: it may fail every night for years, because one host is down.
+  const earlier = chosen.begin?.only === undefined ? runs.slice(0, runs.indexOf(chosen)) : [];
+  for (const run of earlier.toReversed()) {
+    if (run.begin?.only !== undefined) continue;
     // how one from the journals ended is not known
     const isOver = run.end?.result === "done" || run.fromJournals === true;
     if (isOver || !isSameRetirement(run, chosen)) break;

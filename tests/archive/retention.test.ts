@@ -46,6 +46,7 @@ class BackupSite {
   readonly warnings: string[] = [];
   /** Hosts that stop answering once their backups are taken. */
   readonly broken = new Set<string>();
+  clusterId = "c1";
   keep: number;
   readonly drill: boolean;
 
@@ -201,6 +202,24 @@ test("a silent host keeps its archives; snapshots count per set, whichever membe
   await site.nights([7]);
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(6, 7));
   assert.deepEqual(site.days("master", "m1"), onBothSides(3, 7));
+});
+
+test("another cluster's sets in the same folder are reported and left alone", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1]);
+  site.clusterId = "c2";
+  await site.nights([2, 3], { hosts: ["staging-0"] });
+  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 3));
+  assert.match(site.warnings.join(), new RegExp(`also has sets of another cluster: ${setOfDay(1)}\\.`));
+});
+
+test("old snapshots still go after all hosts were replaced, and after a restore gave etcd another id", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1]);
+  await site.nights([2], { hosts: ["m2"] });
+  site.clusterId = "c2";
+  await site.nights([3], { hosts: ["m2"] });
+  assert.deepEqual([site.days("etcd-snapshot").here, site.days("master", "m0").here, site.warnings], [[3], [1], []]);
 });
 
 test("a host that fails meanwhile is reported, and the others are pruned", async () => {

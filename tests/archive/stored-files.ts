@@ -12,10 +12,17 @@ export interface StoredWhere {
   readonly archive: string;
   /** Stands for the hosts' backup directory. Without it there is no copy on the host. */
   readonly directory?: string;
+  /** etcd's, for the manifest of a snapshot. */
+  readonly clusterId?: string;
 }
 
 /** @returns its record, as a state has it */
-export function storeBackup({ archive: all, directory }: StoredWhere, kind: BackupKind, host: string, set: string) {
+export function storeBackup(
+  { archive: all, directory, clusterId }: StoredWhere,
+  kind: BackupKind,
+  host: string,
+  set: string,
+) {
   const run = { directory: directory ?? "/backup", date: set.slice(0, 8), run: set.slice(9) };
   const { file, folder, path } = backupPlace(kind, host, run);
   const archive = join(all, host, file);
@@ -27,7 +34,7 @@ export function storeBackup({ archive: all, directory }: StoredWhere, kind: Back
     mkdirSync(place, { recursive: true });
     writeFileSync(join(place, file), file);
   }
-  writeFileSync(`${archive}.json`, JSON.stringify({ format: 1, kind, host, ...record }));
+  writeFileSync(`${archive}.json`, JSON.stringify({ format: 1, kind, host, clusterId, ...record }));
   return record;
 }
 

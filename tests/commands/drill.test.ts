@@ -129,4 +129,8 @@ test("a nightly backup between two attempts at a retirement does not part them",
     evidence.runs.map((attempt) => attempt.run),
     ["a", "c"],
   );
+  const nights = ["d", "e"].flatMap((id) => run(id, "failed", { leaves: [], only: "backup" }));
+  const failing = readRecord(nights).runs;
+  const sources = { lines: nights, runs: failing, archive: "/nonexistent", journals: undefined };
+  assert.equal(evidenceOf(sources, failing[1] ?? assert.fail(), () => false).runs.length, 1, "a backup stands alone");
 });

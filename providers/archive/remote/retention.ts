@@ -1,13 +1,14 @@
 /** Removes expired backups, on this machine and on the hosts. Files with names of another form are never touched. */
 import { rm } from "node:fs/promises";
 import { posix } from "node:path";
+import { z } from "zod";
 import { type RemoteHost, askHost } from "../../remote/host/host.ts";
 import { firstOfList } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, sparedSets } from "../retention.ts";
 import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet } from "../sets.ts";
 import { listBackupsScript, removeBackupsScript } from "../shell.ts";
-import { manifestPath } from "./local-archive.ts";
+import { manifestPath, readManifest } from "./local-archive.ts";
 import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
 
 export interface PruneOptions extends RetentionPolicy {
@@ -32,7 +33,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     options.say("this run's set is not complete yet, so no old backup is removed");
     return;
   }
-  const local = await checkBackups(relevantFiles(stored, current));
+  const local = await checkBackups(relevantFiles(await ofThisCluster(stored, current, options), current));
   warnOfUncounted(local, options);
   for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
     if (!hasManifestSize) continue;
@@ -45,6 +46,39 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
   const remote = (await Promise.all(hosts.map((host) => listCopies(host, local, options)))).flat();
   const expired = expiredBackups(remote, { ...options, spared: sparedSets(local, options) });
   await Promise.all(hosts.map((host) => removeCopies(host, expired, options)));
+}
+
+const snapshotManifest = z.object({ clusterId: z.string() });
+
+async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | undefined> {
+  const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
+  return snapshot && snapshotManifest.safeParse(await readManifest(snapshot.archive)).data?.clusterId;
+}
+
+/**
+ * Two stacks of a project share `./backups` by default, and one must never remove the other's snapshots. A set is ours if
+ * it has a host or etcd's cluster id in common with this run's: hosts get replaced, and a restore changes the id.
+ */
+async function ofThisCluster(
+  stored: readonly ListedBackup[],
+  current: readonly ListedBackup[],
+  { archive, now, warn }: PruneOptions,
+): Promise<ListedBackup[]> {
+  const [hosts, ownId] = [new Set(current.map(({ host }) => host)), await clusterIdOf(current)];
+  const own: ListedBackup[] = [];
+  const foreign: string[] = [];
+  for (const { name, files } of backupSetsOf(stored, now)) {
+    const sharesHost = files.some(({ host }) => hosts.has(host));
+    const id = sharesHost ? undefined : await clusterIdOf(files);
+    if (sharesHost || (id !== undefined && id === ownId)) own.push(...files);
+    else if (id !== undefined) foreign.push(name);
+  }
+  if (foreign.length > 0)
+    warn(
+      `${archive} also has sets of another cluster: ${firstOfList(foreign, 3)}. They are left alone, but a drill may ` +
+        "pick one. Give each stack its own backup.archive.",
+    );
+  return own;
 }
 
 /** Leaves out the old archives of retired hosts: they neither count nor expire, so they need not be read. */

@@ -7,7 +7,7 @@ import { ownCommand } from "../../text/own-command.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HeldCommand, RemoteHost } from "../host/host.ts";
-import { type Moment, currentMoment, elapsedSince, waitSeconds } from "../machine/clock.ts";
+import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
 import { portAnswers } from "../machine/engine.ts";
 import { judgingMachine, thisLockOwner } from "../machine/process.ts";
 import { type LockOwner, ownerInWords, ownerLine, readLockLine } from "./owner.ts";
@@ -143,7 +143,7 @@ export class Lock {
         );
         return;
       }
-      await Promise.race([renewProof(hostLock), waitSeconds(left / 1000)]);
+      await waitAtMost(left / 1000, renewProof(hostLock));
     }
   }
 

@@ -279,3 +279,13 @@ describe("the lock in the way of others", () => {
     assert.equal((await run(`stat -c %i ${lockPath}`)).stdout, inode);
   });
 });
+
+it("a proof leaves no timer behind, which would keep a finished command alive", async () => {
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
+  const lock = await lockAll([masterHost(target(0))], "a", calm);
+  const before = timers();
+  await lock.prove(0);
+  const left = timers();
+  lock.release();
+  assert.ok(left <= before, `${left} timers, and ${before} before`);
+});

@@ -31,7 +31,7 @@ export function readYamlMapping(file: string): Record<string, unknown> {
   throw new Refusal("settings", `${file} is not a YAML mapping: check that it is the right file`);
 }
 
-/** Like pulumi, it accepts UTF-16 with a byte order mark. */
+/** Like pulumi, it accepts UTF-16 with a byte order mark, and a carriage return alone as a line break. */
 function readText(file: string): string {
   let why = `it is not a file of at most ${largestConfiguration / 2 ** 20} MiB`;
   try {
@@ -40,7 +40,7 @@ function readText(file: string): string {
     if ((stats.isFile() || stats.isFIFO()) && stats.size <= largestConfiguration) {
       const bytes = readFileSync(file);
       const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
-      return new TextDecoder(encoding).decode(bytes);
+      return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
     }
   } catch (error) {
     why = errorCode(error);

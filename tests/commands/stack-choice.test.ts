@@ -122,10 +122,10 @@ config:
   assert.match(runCli(["record", "-C", folder], environment).stderr, /there are several stacks/);
 });
 
-test("a file as Windows saves it has the same keys", () => {
+test("a file with another encoding or other line breaks has the same keys", () => {
   const read = (content: string | Buffer) =>
     readStackConfig(join(writeProject({ "Pulumi.prod.yaml": content }), "Pulumi.prod.yaml"));
   const text = `\uFEFF${stackText().replaceAll("\n", "\r\n")}`;
-  for (const content of [text, Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()])
-    assert.deepEqual(read(content), read(stackText()));
+  const utf16 = [Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()];
+  for (const content of [text, text.replaceAll("\n", ""), ...utf16]) assert.deepEqual(read(content), read(stackText()));
 });

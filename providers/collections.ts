@@ -3,13 +3,19 @@
 type ByName<T> = Readonly<Record<string, T>>;
 
 /** The same keys with other values; a key whose new value is undefined is left out. */
-export const mapValues = <T, U>(map: ByName<T>, change: (value: T, key: string) => U | undefined): Record<string, U> =>
-  Object.fromEntries(
-    Object.entries(map).flatMap(([key, value]) => {
-      const changed = change(value, key);
-      return changed === undefined ? [] : [[key, changed]];
-    }),
-  );
+export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) => U | undefined): Record<string, U> {
+  const result: Record<string, U> = {};
+  for (const key of Object.keys(map)) {
+    const value = change(map[key] as T, key);
+    if (value === undefined) continue;
+    // Assigning to this key would set the prototype.
+    if (key === "__proto__") Object.defineProperty(result, key, { value, ...ordinaryProperty });
+    else result[key] = value;
+  }
+  return result;
+}
+
+const ordinaryProperty = { enumerable: true, writable: true, configurable: true };
 
 /** The same keys with other values, which are all awaited at the same time. */
 export async function awaitValues<T, U>(
@@ -57,7 +63,8 @@ export function withRecentResults<T extends object>(most: number, compute: (text
     const result = known.get(text) ?? compute(text);
     known.delete(text);
     known.set(text, result);
-    for (const oldest of [...known.keys()].slice(0, -most)) known.delete(oldest);
+    const [oldest = text] = known.keys();
+    if (known.size > most) known.delete(oldest);
     return result;
   };
 }

@@ -22,6 +22,7 @@ import {
 } from "../openshift/host/roles.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { withNamesOfNodes } from "./nodes.ts";
+import { parseStored } from "./stored-values.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
 const namesSchema = z.object({
@@ -29,13 +30,11 @@ const namesSchema = z.object({
   others: z.array(z.string()).default([]),
   apiPort: z.number().optional(),
 });
+const mapSchema = z.record(z.string(), z.unknown());
 
 /** The hosts' other names, as an earlier check has stored them; an invalid entry counts as none. */
 export const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
-  mapValues(
-    z.record(z.string(), z.unknown()).safeParse(value).data ?? {},
-    (names) => namesSchema.safeParse(names).data as HostNames | undefined,
-  );
+  mapValues(parseStored(mapSchema, value) ?? {}, (names) => parseStored(namesSchema, names) as HostNames | undefined);
 
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 
@@ -52,8 +51,10 @@ export function withSeenNames(world: HostsAndCluster, change: Change): Change {
     ...seenNamesOf(world, change, name),
   }));
   const owners = new Map<string, Set<string>>();
-  const claim = (name: string, alias: string): unknown =>
-    owners.set(canonicalAddress(alias), (owners.get(canonicalAddress(alias)) ?? new Set()).add(name));
+  const claim = (name: string, alias: string): void => {
+    const key = canonicalAddress(alias);
+    owners.set(key, (owners.get(key) ?? new Set()).add(name));
+  };
   for (const [name, entry] of Object.entries<object>({ ...nodes, ...loadBalancers }))
     for (const each of [name, "address" in entry ? String(entry.address) : name]) claim(name, each);
   for (const { name, address, node, others } of identities)

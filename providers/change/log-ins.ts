@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { filterKeys } from "../collections.ts";
 import { type LogInSettings, type Settings, logInFields } from "../settings.ts";
+import { parseStored } from "./stored-values.ts";
 
 export type LogIns = Readonly<Record<string, LogInSettings>>;
 
@@ -12,6 +13,8 @@ export function ownLogInOf({ masters, loadBalancers, nodes, etcd }: Settings, na
   return Object.keys(logIn).length === 0 ? undefined : logIn;
 }
 
+const logInsSchema = z.record(z.string(), z.object(logInFields));
+
 /** Reads log-ins from a state's inputs; an invalid value counts as none. */
 export const rememberedLogIns = (value: unknown): Record<string, LogInSettings> =>
-  z.record(z.string(), z.object(logInFields)).safeParse(value).data ?? {};
+  parseStored(logInsSchema, value) ?? {};

@@ -7,6 +7,7 @@ import { filterKeys } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { type ClusterHosts, hasRole } from "../openshift/host/roles.ts";
 import { type Settings, mastersWithoutEtcd } from "../settings.ts";
+import { parseStored, storedNames } from "./stored-values.ts";
 
 type StoredInputs = Record<string, unknown>;
 
@@ -34,16 +35,15 @@ export const memberKeys = [
 ] as const;
 
 const hostsSchema = z.record(z.string(), z.object({ address: z.string(), roles: z.array(z.literal("etcd")) }));
-const hostsIn = (value: unknown): ClusterHosts => hostsSchema.safeParse(value).data ?? {};
-const namesIn = (value: unknown): string[] => z.array(z.string()).safeParse(value).data ?? [];
+const hostsIn = (value: unknown): ClusterHosts => parseStored(hostsSchema, value) ?? {};
 
 export const membersInInputs = (inputs: StoredInputs): Required<MemberChanges> => ({
   out: hostsIn(inputs["membersOut"]),
   leaves: hostsIn(inputs["leavingMembers"]),
-  joins: namesIn(inputs["joining"]),
-  begun: namesIn(inputs["begunMembers"]),
-  adopts: namesIn(inputs["adopting"]),
-  begunAdoptions: namesIn(inputs["begunAdoptions"]),
+  joins: storedNames(inputs["joining"]),
+  begun: storedNames(inputs["begunMembers"]),
+  adopts: storedNames(inputs["adopting"]),
+  begunAdoptions: storedNames(inputs["begunAdoptions"]),
 });
 
 export const withoutEmpty = (inputs: Readonly<Record<string, object>>): StoredInputs =>

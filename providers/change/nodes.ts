@@ -4,6 +4,7 @@ import { filterKeys, mapValues } from "../collections.ts";
 import type { HostNames, KnownHosts } from "../openshift/host/identity.ts";
 import { logInFields } from "../settings.ts";
 import { withoutEmpty } from "./member-inputs.ts";
+import { parseStored, storedNames } from "./stored-values.ts";
 
 type StoredInputs = Record<string, unknown>;
 
@@ -36,12 +37,13 @@ export interface NodeInputs {
 
 export const nodeKeys = ["knownNodes", "nodesOut", "leavingNodes"] as const satisfies readonly (keyof NodeInputs)[];
 
-const nodesIn = (value: unknown): RememberedNodes => z.record(z.string(), nodeSchema).safeParse(value).data ?? {};
+const nodesSchema = z.record(z.string(), nodeSchema);
+const nodesIn = (value: unknown): RememberedNodes => parseStored(nodesSchema, value) ?? {};
 
 export const nodesInInputs = (inputs: StoredInputs): NodeInputs => ({
   knownNodes: nodesIn(inputs["knownNodes"]),
   nodesOut: nodesIn(inputs["nodesOut"]),
-  leavingNodes: z.array(z.string()).safeParse(inputs["leavingNodes"]).data ?? [],
+  leavingNodes: storedNames(inputs["leavingNodes"]),
 });
 
 /** The inputs with these nodes in place of those that they had; what is not given is empty. */

@@ -4,6 +4,7 @@ import { filterKeys, mapValues } from "../collections.ts";
 import { nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
 import { withRole, withoutEtcdRole } from "../openshift/host/roles.ts";
 import { withoutEmpty } from "./member-inputs.ts";
+import { parseStored } from "./stored-values.ts";
 import type { Change, ReturningMasters } from "./world.ts";
 
 export interface Returns {
@@ -33,11 +34,12 @@ const returningSchema = z.record(
     lostMember: z.string().optional(),
   }),
 );
+const stampsSchema = z.record(z.string(), z.string());
 
 export const returnsInInputs = (inputs: StoredInputs): Returns => ({
-  returning: returningSchema.safeParse(inputs["returning"]).data ?? {},
-  begunReturns: returningSchema.safeParse(inputs["begunReturns"]).data ?? {},
-  lastReturn: z.record(z.string(), z.string()).safeParse(inputs["lastReturn"]).data ?? {},
+  returning: parseStored(returningSchema, inputs["returning"]) ?? {},
+  begunReturns: parseStored(returningSchema, inputs["begunReturns"]) ?? {},
+  lastReturn: parseStored(stampsSchema, inputs["lastReturn"]) ?? {},
 });
 
 /** The inputs with these returns. An empty one is absent, so that it makes no difference to older states. */

@@ -4,6 +4,7 @@
  * What cannot be read without running a shell (expansions, conditionals, values over several lines) is refused.
  * A note that lacks its `#` is passed over, as the shell does after a warning.
  */
+import { withRecentResults } from "../collections.ts";
 import { Refusal } from "./refusal.ts";
 
 /** A run of the value inside one kind of quotes. */
@@ -64,14 +65,19 @@ const SHELL_WORDS = new Set([
 const CHANGES_COMMANDS =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
+/** The lines that the shell does not pass over. Planners read the same few files many times. */
+const commandLines = withRecentResults(64, (text): readonly ScannedLine[] => {
+  const lines = scanLines(text);
+  const notes = new Set(proseLines(lines).filter(isPassedOver));
+  return lines.filter((line) => !notes.has(line));
+});
+
 /**
  * The last assignment of `key`, or undefined when no line assigns it.
  * @throws Refusal naming line and key when the last line that could set it is not a plain `KEY=value`.
  */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
-  const lines = scanLines(text);
-  const notes = new Set(proseLines(lines).filter(isPassedOver));
-  const last = lines.findLast((line) => !notes.has(line) && concerns(line, key));
+  const last = commandLines(text).findLast((line) => concerns(line, key));
   if (last === undefined) return undefined;
   const reason = obstacle(last, key);
   if (reason !== undefined) {
@@ -184,7 +190,7 @@ function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): strin
 
 /** Could the line set the key? A mention in another key's value cannot, nor can `export KEY`. */
 function concerns(line: ScannedLine, key: string): boolean {
-  if (!new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
+  if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
   const words = line.tokens.map((token) => token.raw);
   if (words[0] === "export" && words.slice(1).every((word) => word === key)) return false;

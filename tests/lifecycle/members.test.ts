@@ -116,10 +116,11 @@ function pageOf({ change }: ImaginaryRun, world: World): string[] {
 
 /** Whatever step a run is killed at, the next one ends with the same files, and no snapshot is skipped. */
 async function assertResumes(prepared: () => Promise<ImaginaryStack>): Promise<void> {
-  const whole = await prepared();
+  const start = await prepared();
+  const whole = start.copy();
   const { steps } = await succeeds(whole);
   for (let most = 0; most < steps.length; most += 1) {
-    const stack = await prepared();
+    const stack = start.copy();
     const both = [...(await stack.up(most)).steps, ...(await succeeds(stack)).steps].map((step) => step.do);
     assert.deepEqual(filesOf(stack.world), filesOf(whole.world), `killed after ${most} steps`);
     assert.deepEqual(

@@ -1,5 +1,6 @@
 /** The endpoint of a host's etcd, from the manifest of its static pod (vendor's 5.2.1.2). */
 import { parse } from "yaml";
+import { withRecentResults } from "../../collections.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { isAddressOf } from "../host/addresses.ts";
@@ -22,12 +23,12 @@ export function probeEndpoints(yaml: string): string[] {
 }
 
 /** The words of the probe's command; one that a shell runs (`sh -c "etcdctl --endpoints …"`) is split at its blanks. */
-function probeCommand(yaml: string): string[] {
+const probeCommand = withRecentResults(16, (yaml): readonly string[] => {
   const containers = arrayOrEmpty(fieldOf(fieldOf(parseManifest(yaml), "spec"), "containers"));
   const etcd = containers.find((container) => fieldOf(container, "name") === "etcd") ?? containers[0];
   const command = arrayOrEmpty(fieldOf(fieldOf(fieldOf(etcd, "livenessProbe"), "exec"), "command"));
   return command.flatMap((word) => (typeof word === "string" ? word.split(/\s+/) : []));
-}
+});
 
 function parseManifest(yaml: string): unknown {
   try {

@@ -6,7 +6,7 @@ const HEXTETS = 8;
 /** One spelling per address: `FD00:0::1` equals `fd00::1`, and a name is lower-cased and loses its final dot. */
 export function canonicalAddress(address: string): string {
   const lower = address.toLowerCase();
-  if (!/^[0-9a-f:]*:[0-9a-f:]*$/.test(lower)) return lower.endsWith(".") ? lower.slice(0, -1) : lower;
+  if (!lower.includes(":") || !/^[0-9a-f:]*$/.test(lower)) return lower.endsWith(".") ? lower.slice(0, -1) : lower;
   const halves = lower.split("::").map((half) => half.split(":").filter((hextet) => hextet !== ""));
   const [head = [], tail] = halves;
   const gap = tail === undefined ? 0 : HEXTETS - head.length - tail.length;

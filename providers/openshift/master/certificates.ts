@@ -1,6 +1,7 @@
 /** The expiry and names of a master's certificates. A process runs on with an expired one, but cannot restart. */
 
 import { X509Certificate } from "node:crypto";
+import { withRecentResults } from "../../collections.ts";
 import { sha256Hex } from "../../text/sha256.ts";
 import type { FileFacts } from "../host/facts.ts";
 
@@ -82,9 +83,11 @@ const certificatesIn = (text: string): string[] =>
 export const certificatesOfFile = (text: string): X509Certificate[] =>
   certificatesIn(text).flatMap((pem) => readCertificate(pem) ?? []);
 
+const parseCertificate = withRecentResults(64, (pem) => new X509Certificate(pem));
+
 function readCertificate(pem: string): X509Certificate | undefined {
   try {
-    return new X509Certificate(pem);
+    return parseCertificate(pem);
   } catch {
     return undefined;
   }

@@ -61,6 +61,25 @@ const wordsIn = (text: string): Set<string> =>
       .flatMap((word) => [word, word.replace(/:\d+$/, "")]),
   );
 
+/** Replaces the names, addresses and member ids of `world.ts` in a text by those of these masters. */
+function translatorFor(masters: readonly SiteMachine[]): (text: string) => string {
+  const words = new Map(
+    masters.flatMap(({ name, address, member }, n) => [
+      [master(n), name] as const,
+      [masterAddress(n), address] as const,
+      [memberIdOf(n), member] as const,
+      [decimal(memberIdOf(n)), decimal(member)] as const,
+    ]),
+  );
+  const translated = new Map<string, string>();
+  return (text) => {
+    const result = translated.get(text) ?? text.replace(/[\w-]+(?:\.[\w-]+)*/g, (word) => words.get(word) ?? word);
+    translated.set(text, result);
+    return result;
+  };
+}
+const translators = new Map<string, (text: string) => string>();
+
 export class Site {
   /** By their addresses. */
   readonly at = new Map<string, SiteMachine>();
@@ -104,15 +123,9 @@ export class Site {
 
   /** What `world.ts` says of as many masters, of these. */
   #said(parts: Readonly<Record<string, Given>>, masters: readonly SiteMachine[]): Record<string, Given> {
-    const words = new Map(
-      masters.flatMap(({ name, address, member }, n) => [
-        [master(n), name] as const,
-        [masterAddress(n), address] as const,
-        [memberIdOf(n), member] as const,
-        [decimal(memberIdOf(n)), decimal(member)] as const,
-      ]),
-    );
-    const inOwn = (text: string): string => text.replace(/[\w-]+(?:\.[\w-]+)*/g, (word) => words.get(word) ?? word);
+    const key = masters.map(({ name, address, member }) => `${name} ${address} ${member}`).join();
+    const inOwn = translators.get(key) ?? translatorFor(masters);
+    translators.set(key, inOwn);
     const inOwnWords = (given: Given): Given => {
       if (typeof given === "string") return inOwn(given);
       return isChecked(given) ? [inOwn(given[0]), given[1]] : given;

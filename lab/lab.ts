@@ -55,18 +55,26 @@ export async function startLab(options: Omit<LabOptions, "etcd"> & { etcd?: Etcd
   return resetLab({ ...options, etcd });
 }
 
+/** `npm run test:lab -- --programs FOLDER` reaches the stories' processes through this variable. */
+function withTestPrograms(options: LabOptions): LabOptions {
+  const programs = process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"];
+  return programs === undefined ? options : { programs, ...options };
+}
+
 /**
  * Makes the first state of such a lab, which `reset` then finds; no host runs afterwards. Everything must have been
  * built.
  */
-export async function prepareLab(options: LabOptions): Promise<void> {
+export async function prepareLab(wanted: LabOptions): Promise<void> {
+  const options = withTestPrograms(wanted);
   const [hosts, kind] = [labHosts(options.masters, options.shape), labKindOf(options)];
   if (!existsSync(firstStateFolder(hosts, kind))) await useLab(() => makeFirstState(hosts, kind));
 }
 
 /** Brings back the first state: hosts, data and stack. Everything must have been built. */
-export async function resetLab(options: LabOptions = savedOptions()): Promise<LabHosts> {
+export async function resetLab(wanted: LabOptions = savedOptions()): Promise<LabHosts> {
   await takeLab();
+  const options = withTestPrograms(wanted);
   const kind = labKindOf(options);
   const { programs, shape } = kind;
   const hosts = labHosts(options.masters, shape);

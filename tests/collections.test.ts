@@ -9,6 +9,11 @@ test("mapValues leaves out undefined, and no other empty value", () =>
     { a: 0, c: "", d: false, e: null },
   ));
 
+test("mapValues keeps a key named __proto__ as an ordinary key", () => {
+  const text = '{"__proto__":{"a":1},"b":{}}';
+  assert.equal(JSON.stringify(mapValues(JSON.parse(text) as Record<string, object>, (value) => value)), text);
+});
+
 test("awaitValues starts all at once, and keeps the order of the keys", async () => {
   const { promise, resolve } = deferred<string>();
   const values = await awaitValues({ slow: 1, quick: 2 }, (_value, key) => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 const ansibleProgram = spawnSync("sh", ["-c", "command -v ansible-inventory"], { encoding: "utf8" }).stdout.trim();
 
-/** For a test's `skip`: `npm test` installs it, so only a run of a single file may lack it. */
+/** For a test's `skip`: `npm run test:lab` installs it, so only a run of a single file may lack it. */
 export const withoutAnsible =
   ansibleProgram === "" ? "there is no ansible-inventory here (apt-get install ansible-core)" : false;
 

@@ -1,38 +1,18 @@
 /** Nodes leave the inventory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { askAnsibleOn } from "../../providers/ansible-inventory/look-ansible-check.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
-import { filterKeys } from "../../providers/collections.ts";
 import type { HostAddresses } from "../../providers/openshift/host/facts.ts";
-import { asMembers, asNodes } from "../../providers/openshift/host/roles.ts";
-import type { InventoryFacts } from "../../providers/openshift/inventory/facts.ts";
 import { checkInventory } from "../../providers/preflight/inventory.ts";
-import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { fileFactsOf, inventoryOfFile, inventoryText, master, mastersOf, removalPlanOf } from "../change/world.ts";
 import { effort } from "../openshift/effort.ts";
 import { largeInventory } from "../openshift/inventory/large.ts";
-import { withoutAnsible } from "./ansible.ts";
+import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
 
-const { world, change: atRest } = removalPlanOf(3, []);
-const node = { "node-0.example.com": "192.0.2.9" };
 const withoutNode = inventoryText(3).replace(/^node-0.*\n/m, "");
 
-function retiring(nodes: HostAddresses, { keepsMember = false, moveHostVars = false, from = atRest } = {}): Change {
-  return {
-    ...from,
-    stays: { ...filterKeys(from.stays, (name) => !(name in nodes)), ...(keepsMember && asMembers(nodes)) },
-    leaves: { ...from.leaves, ...asNodes(nodes) },
-    leavingNodes: asNodes(nodes),
-    settings: { ...from.settings, inventory: { ...from.settings.inventory, moveHostVars } },
-  };
-}
-const worldOf = (text: string, more: Partial<InventoryFacts> = {}, path = "/h"): World => ({
-  ...world,
-  inventory: { ...inventoryOfFile(path, text), ...more },
-});
 const textAfter = (steps: readonly Step[]): string | undefined =>
   steps.find((step) => step.do === "edit-inventory")?.edit.after;
 const notesOf = (seen: World, change: Change): readonly string[] =>
@@ -41,7 +21,10 @@ const notesOf = (seen: World, change: Change): readonly string[] =>
 it("a node leaves every group, and the holder of the CA is put first only when a master leaves too", () => {
   const text = (inventory: string): string =>
     inventory.replace(`[masters]\n${master(0)}\n${master(1)}\n`, `[masters]\n${master(1)}\n${master(0)}\n`);
-  const steps = planInventory(worldOf(`${text(inventoryText(3))}[infra]\n192.0.2.9\n`), retiring(node));
+  const steps = planInventory(
+    worldWithInventory(`${text(inventoryText(3))}[infra]\n192.0.2.9\n`),
+    retiringNodes(retiredNode),
+  );
   assert.deepEqual(
     steps.map(({ title }) => title),
     ["/h: take node-0.example.com out of every group"],
@@ -49,76 +32,37 @@ it("a node leaves every group, and the holder of the CA is put first only when a
   assert.equal(textAfter(steps), `${text(withoutNode)}[infra]\n`);
   const { world: four, change: from } = removalPlanOf(4, [3]);
   const inventory = inventoryOfFile("/h", text(inventoryText(4)));
-  assert.equal(textAfter(planInventory({ ...four, inventory }, retiring(node, { from }))), withoutNode);
+  assert.equal(textAfter(planInventory({ ...four, inventory }, retiringNodes(retiredNode, { from }))), withoutNode);
 });
 
 describe("a node that keeps its member", () => {
   const etcd = "[etcd]\nnode-0.example.com\n";
-  const change = retiring(node, { keepsMember: true, moveHostVars: true });
+  const change = retiringNodes(retiredNode, { keepsMember: true, moveHostVars: true });
 
   it("stays in [etcd] with its host_vars", () => {
-    const seen = worldOf(inventoryText(3) + etcd, { hostVars: ["/host_vars/node-0.example.com"] });
+    const seen = worldWithInventory(inventoryText(3) + etcd, { hostVars: ["/host_vars/node-0.example.com"] });
     const steps = planInventory(seen, change);
     assert.deepEqual(
       steps.map(({ title }) => title),
       ["/h: take node-0.example.com out of every group but [etcd]"],
     );
     assert.equal(textAfter(steps), withoutNode + etcd);
-    assert.equal(planInventory(seen, retiring(node, { moveHostVars: true }))[0]?.do, "move-host-vars");
+    assert.equal(planInventory(seen, retiringNodes(retiredNode, { moveHostVars: true }))[0]?.do, "move-host-vars");
   });
 
   it("may stand in [etcd] of a backup that the playbooks read, and not in its [nodes]", () => {
-    const beside = (text: string) => worldOf(inventoryText(3) + etcd, { strays: [fileFactsOf("/h.bak", text)] });
+    const beside = (text: string) =>
+      worldWithInventory(inventoryText(3) + etcd, { strays: [fileFactsOf("/h.bak", text)] });
     assert.equal(planInventory(beside(etcd), change).length, 1);
     assert.throws(() => planInventory(beside("[nodes]\nnode-0.example.com\n"), change), { code: "stray-files" });
-  });
-
-  it(
-    "ansible-inventory is not asked again about the same bytes, once it has agreed",
-    { skip: withoutAnsible },
-    async () => {
-      let questions = 0;
-      const machine: typeof thisMachine = {
-        ...thisMachine,
-        ask: (script, options) => thisMachine.ask((questions += 1) === 1 ? "true" : script, options),
-      };
-      const known = new Map<string, string>();
-      const agrees = async (text: string) =>
-        "agrees" in ((await askAnsibleOn(machine, worldOf(text), change, known)).ansible ?? {});
-      const text = inventoryText(3) + etcd;
-      assert.deepEqual([await agrees(text), await agrees(text), await agrees(text), questions], [false, true, true, 2]);
-      assert.deepEqual([await agrees(text.replace("[etcd]", "\n[etcd]")), questions], [true, 3]);
-    },
-  );
-
-  it("and ansible-inventory agrees, unless it is told of another edit", { skip: withoutAnsible }, async () => {
-    const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
-    for (const seen of [worldOf(inventoryText(3) + etcd), worldOf(yaml, {}, "/h.yml")])
-      assert.deepEqual(await askAnsibleOn(thisMachine, seen, change), { ansible: { agrees: true } });
-    const answerTo = async (from: string, to: string) => {
-      const machine: typeof thisMachine = {
-        ...thisMachine,
-        ask: (script, options) => {
-          const input = String(options.stdin);
-          const stdin = input.slice(0, yaml.length) + input.slice(yaml.length).replace(from, to);
-          return thisMachine.ask(script, { ...options, stdin });
-        },
-      };
-      return (await askAnsibleOn(machine, worldOf(yaml, {}, "/h.yml"), change)).ansible;
-    };
-    assert.deepEqual(await answerTo("node-0", "node-1"), {
-      difference: "node-0.example.com would leave the group etcd",
-    });
-    assert.deepEqual(await answerTo("[1:2]", "[0:2]"), {
-      difference: "node-0.example.com would still be in the group nodes",
-    });
   });
 });
 
 it("a node that the inventory has under no name is told while it has its Node, or where a template may hide it", () => {
-  const told = (text: string, nodes: HostAddresses): string => notesOf(worldOf(text), retiring(nodes)).join("\n");
-  assert.equal(told(inventoryText(3), node), "");
-  assert.match(told(withoutNode, node), /has node-0\.example\.com by no name or address, and so no line goes/);
+  const told = (text: string, nodes: HostAddresses): string =>
+    notesOf(worldWithInventory(text), retiringNodes(nodes)).join("\n");
+  assert.equal(told(inventoryText(3), retiredNode), "");
+  assert.match(told(withoutNode, retiredNode), /has node-0\.example\.com by no name or address, and so no line goes/);
   assert.equal(told(withoutNode, { gone: "192.0.2.8" }), "");
   assert.match(
     told(`${withoutNode}w ansible_host="{{ x }}"\n`, { gone: "192.0.2.8" }),
@@ -129,7 +73,7 @@ it("a node that the inventory has under no name is told while it has its Node, o
 it("a variable that still names a node is told, however it is spelt", () => {
   const values = ["NODE-0.example.com.", "//node\\-0\\.example\\.com(:|$)", "a\\n192.0.2.9:80", "192.0.2.90"];
   const isTold = (value: string): boolean =>
-    notesOf(worldOf(`${inventoryText(3)}[nodes:vars]\nx=${value}\n`), retiring(node))
+    notesOf(worldWithInventory(`${inventoryText(3)}[nodes:vars]\nx=${value}\n`), retiringNodes(retiredNode))
       .join()
       .includes("still names node-0");
   assert.deepEqual(values.map(isTold), [true, true, true, false]);
@@ -144,22 +88,22 @@ describe("many nodes", () => {
   const hostVars = Object.keys(nodes).map((name) => `/host_vars/${name}.yml`);
 
   it("are cut out of a range, with short titles and few notes", () => {
-    const seen = worldOf(`${withoutNode}node-[0:999].example.com\n`, { hostVars });
-    const steps = planInventory(seen, retiring(nodes, { moveHostVars: true }));
+    const seen = worldWithInventory(`${withoutNode}node-[0:999].example.com\n`, { hostVars });
+    const steps = planInventory(seen, retiringNodes(nodes, { moveHostVars: true }));
     const ranges = Array.from({ length: 40 }, (_, n) => `node-[${n * 25 + 1}:${n * 25 + 24}].example.com\n`);
     assert.equal(textAfter(steps), withoutNode + ranges.join(""));
     assert.deepEqual(steps.find((step) => step.do === "move-host-vars")?.paths, hostVars);
     for (const { title } of steps) assert.match(title, /^.{1,200} and 35 more\b/);
-    const notes = notesOf(seen, retiring(nodes));
+    const notes = notesOf(seen, retiringNodes(nodes));
     assert.equal(notes.length, 11);
     assert.match(notes.at(-1) ?? "", /: 30 more files or folders of host_vars/);
   });
 
   // several times what it takes; a search through the whole inventory for each node takes more by far
   it("400 of 10,000 are planned and checked at once", () => {
-    const [{ text }, change] = [largeInventory(10_000), retiring(every25th(400))];
+    const [{ text }, change] = [largeInventory(10_000), retiringNodes(every25th(400))];
     const took = effort(2500, () => {
-      const seen = worldOf(text, { hostVars });
+      const seen = worldWithInventory(text, { hostVars });
       assert.equal(textAfter(planInventory(seen, change))?.split("\n").length, text.split("\n").length - 400);
       notesOf(seen, change);
     });

@@ -3,10 +3,11 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { after } from "node:test";
 import { projectText } from "../../commands/init/files.ts";
+import { bundleCli } from "./bundle-cli.ts";
 
-export const cliWords = ["--disable-warning=ExperimentalWarning", join(import.meta.dirname, "../../commands/cli.ts")];
+const cli = await bundleCli();
+export const cliWords = [cli.entry];
 
 export interface CliResult {
   readonly status: number | null;
@@ -15,14 +16,14 @@ export interface CliResult {
 }
 
 export function runCli(words: readonly string[], more: Readonly<Record<string, string>> = {}): CliResult {
-  const env = { ...process.env, PULUMI_STACK: undefined, ...more };
+  const env = { ...process.env, PULUMI_STACK: undefined, NODE_COMPILE_CACHE: cli.compileCache, ...more };
   const options = { encoding: "utf8", env, maxBuffer: 2 ** 26 } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, [...cliWords, ...words], options);
   return { status, stdout, stderr };
 }
 
 const projects = realpathSync(mkdtempSync(join(tmpdir(), "projects-")));
-after(() => rmSync(projects, { recursive: true, force: true }));
+process.once("exit", () => rmSync(projects, { recursive: true, force: true }));
 
 /** A new folder with a Pulumi.yaml and these files. */
 export function writeProject(files: Readonly<Record<string, string | Buffer>>): string {

@@ -9,28 +9,11 @@ import { lockOptions } from "../../commands/lock.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { recordOptions } from "../../commands/record.ts";
 import { restoreOptions } from "../../commands/restore.ts";
-import { runCli } from "./cli.ts";
+import { codeFolder } from "../../providers/text/own-command.ts";
+import { assertHelpEnding, cliSays } from "./help.ts";
 
-const root = join(import.meta.dirname, "../..");
-
-function cliSays(...words: readonly string[]): { status: number | null; lines: string[] } {
-  const { status, stdout, stderr } = runCli(words);
-  return { status, lines: (stdout + stderr).trimEnd().split("\n") };
-}
-
-for (const [name, { example, manual }] of Object.entries(helpByName))
-  test(`${name} --help ends with an example and the path of its page`, () => {
-    // pulumi reads the example's options before it helps, and refuses one that it does not know
-    const words = name in helpOfPulumi && name !== "up" ? example.split(" ") : [];
-    const { status, lines } = cliSays(...name.split(" "), ...words, "--help");
-    assert.equal(status, 0, lines.join("\n"));
-    assert.match(lines.at(-3) ?? "", /^example: np/);
-    assert.ok(lines.at(-3)?.endsWith(` ${example}`), lines.at(-3));
-    assert.ok(lines.at(-1)?.endsWith(` in ${join(root, manual.page)}`), lines.at(-1));
-  });
-
-test("pulumi's own help of a command comes first", () =>
-  assert.match(cliSays("-s", "prod", "up", "-h").lines.join("\n"), /--skip-preview[^]*\n {2}--approved /));
+for (const [name, help] of Object.entries(helpByName).filter(([name]) => !(name in helpOfPulumi)))
+  test(`${name} --help ends with an example and the path of its page`, () => assertHelpEnding(name.split(" "), help));
 
 test("`help` lists every command, and takes the name of one", () => {
   const { lines } = cliSays("help");
@@ -40,7 +23,6 @@ test("`help` lists every command, and takes the name of one", () => {
       name,
     );
   assert.deepEqual(cliSays("help", "lock"), cliSays("lock", "--help"));
-  assert.deepEqual(cliSays("help", "up"), cliSays("up", "--help"));
 });
 
 test("the commands take their examples", () => {
@@ -54,9 +36,12 @@ test("the commands take their examples", () => {
 
 test("a command's refusal ends with the place in the manual: its own for a wrong use, else that of the reason", () => {
   for (const [words, end] of [
-    [["lock", "open"], `More under "Who holds the lock?" in ${join(root, "docs/team.md")}`],
-    [["up", "--approved"], `More in ${join(root, "docs/steps.md")}`],
-    [["lock", "show", "--config-file", join(root, "no-such.yaml")], `More in ${join(root, "docs/configure.md")}`],
+    [["lock", "open"], `More under "Who holds the lock?" in ${join(codeFolder, "docs/team.md")}`],
+    [["up", "--approved"], `More in ${join(codeFolder, "docs/steps.md")}`],
+    [
+      ["lock", "show", "--config-file", join(codeFolder, "no-such.yaml")],
+      `More in ${join(codeFolder, "docs/configure.md")}`,
+    ],
   ] as const) {
     const { status, lines } = cliSays(...words);
     assert.deepEqual([status, lines.at(-1)], [1, end]);

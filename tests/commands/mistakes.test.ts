@@ -30,8 +30,6 @@ const mistakes: [words: string, says: RegExp][] = [
   ["backup --config-file folder", /^cannot read the configuration \S+folder \(it is not a file/m],
   ["record --archive folder", /^cannot read the record \S+transcript\.jsonl \(it is not a file\)/],
   ["backup -C missing", /^cannot change to the folder "missing" \(ENOENT\)/],
-  ["constructor", /unknown command "constructor"/],
-  ["toString", /unknown command "toString"/],
 ];
 for (const [words, says] of mistakes)
   test(words, () => {

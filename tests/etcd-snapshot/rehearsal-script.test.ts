@@ -43,10 +43,9 @@ describe("limits", () => {
 
 describe("the script", () => {
   for (const shell of ["dash", "bash"])
-    test(`is understood by ${shell}`, (t) => {
-      const { error, status, stderr } = spawnSync(shell, ["-n", "-c", rehearsalScript(order)], { encoding: "utf8" });
-      if (error) t.skip(`there is no ${shell}`);
-      else assert.deepEqual([status, stderr], [0, ""]);
+    test(`is understood by ${shell}`, () => {
+      const { status, stderr } = spawnSync(shell, ["-n", "-c", rehearsalScript(order)], { encoding: "utf8" });
+      assert.deepEqual([status, stderr], [0, ""]);
     });
   test("listens on unix sockets only, and names no TCP address but as the names of those", () => {
     const script = rehearsalScript(order);

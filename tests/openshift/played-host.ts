@@ -15,11 +15,15 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { delimiter, dirname, join, relative } from "node:path";
 
 /** Where a tool is, without what a version manager puts in front of it; undefined when it is not there. */
 export const real = (name: string): string | undefined =>
-  ["/usr/bin", "/bin", "/usr/sbin", "/usr/local/bin"].map((at) => join(at, name)).find((path) => existsSync(path));
+  (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .filter((folder) => !folder.endsWith("/shims"))
+    .map((folder) => join(folder, name))
+    .find((path) => existsSync(path));
 
 const tools =
   "sh base64 cut tr tail head sort grep awk sed stat readlink date timeout cat ls hostname sleep env rm mv".split(" ");

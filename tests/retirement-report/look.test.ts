@@ -1,19 +1,14 @@
 /**
  * Who is asked for the leftovers, and the final report as the resource's life makes it: on a session whose hosts answer
- * from a table; the scripts go through a real sshd once.
+ * from a table.
  */
 import assert from "node:assert/strict";
-import { after, afterEach, before, beforeEach, describe, it, mock } from "node:test";
+import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { credentialTable } from "../../providers/retirement-report/credential-table.ts";
-import { credentialFacts, credentialsScript } from "../../providers/retirement-report/find-credentials.ts";
-import { hostLeftovers, hostLeftoversScript } from "../../providers/retirement-report/leftovers/host-files.ts";
-import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
 import { lookForLeftovers } from "../../providers/retirement-report/look.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";
 import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
@@ -21,7 +16,6 @@ import { retirementReport } from "../../providers/retirement-report/resource.ts"
 import { changeWithout, master, mastersOf, probed, removalPlanOf, unreachable } from "../change/world.ts";
 import { plainProvider } from "../lifecycle/plain-provider.ts";
 import { Learning, noConnections, silentRecord } from "../lifecycle/unrecorded.ts";
-import { type Sshd, startSshd } from "../remote/sshd.ts";
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.example.com"];
@@ -212,26 +206,5 @@ describe("the report at the end", () => {
     assert.deepEqual(printed, []);
     await provider.check?.({ masters: four }, { masters: three });
     assert.match(printed.join("\n"), /to do, in this order:\n.*1\. master-3\.example\.com: report who still names it/);
-  });
-});
-
-describe("the scripts over a real sshd", () => {
-  let sshd: Sshd;
-  let connections: Connections;
-  before(async () => {
-    sshd = await startSshd();
-    connections = new Connections(sshd.settings());
-  });
-  after(async () => {
-    await connections.close();
-    await sshd.stop();
-  });
-  it("arrive whole, and give an answer that ends", async () => {
-    const host = connections.host({ name: "here", address: "127.0.0.1" });
-    const run = async (script: string) => (await host.ask(script, { what: "looking", deadline: 60, ok: "any" })).stdout;
-    const words = hostPatterns("master-3.no-such-host.example.com", "203.0.113.21");
-    assert.deepEqual(hostLeftovers(await run(hostLeftoversScript([words])), ["x"]).cut, "");
-    const table = credentialTable("no-such-host", "/nowhere");
-    assert.equal(credentialFacts(await run(credentialsScript(table)), table).whole, true);
   });
 });

@@ -4,13 +4,14 @@ import { join } from "node:path";
 import { suite, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ESLint } from "eslint";
+import tseslint from "typescript-eslint";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const eslint = new ESLint({ cwd: root });
+// The rules under test need no types, and loading those takes most of the time.
+const eslint = new ESLint({ cwd: root, overrideConfig: tseslint.configs.disableTypeChecked });
 
 /**
- * What lint says of a text, each as `rule: message`. Typed rules need a file that the compiler knows: the text is
- * linted in the place of an existing one.
+ * What lint says of a text, each as `rule: message`. The text is linted in the place of an existing file.
  */
 async function complaints(file: string, text: string): Promise<string[]> {
   assert.ok(existsSync(join(root, file)), `there is no ${file}`);
@@ -111,8 +112,14 @@ test("one file may use private parts of a library", async () => {
   assert.deepEqual(await complaints("providers/remote/library-internals.ts", text), []);
 });
 
-test("typed rules are at work on every TypeScript file", async () => {
-  const text = `export function a(): void {\n  Promise.resolve();\n}\n`;
-  for (const file of ["providers/text/quote.ts", "tools/say.ts", "tests/scripts/lint.test.ts"])
-    assert.match((await complaints(file, text)).join("\n"), /no-floating-promises/);
+test("typed rules are enabled for every TypeScript file", async () => {
+  const typed = new ESLint({ cwd: root });
+  for (const file of ["providers/text/quote.ts", "tools/say.ts", "tests/scripts/lint.test.ts"]) {
+    const { rules, languageOptions } = (await typed.calculateConfigForFile(file)) as {
+      rules: Record<string, [severity: number]>;
+      languageOptions: { parserOptions: { projectService: unknown } };
+    };
+    assert.equal(rules["@typescript-eslint/no-floating-promises"]?.[0], 2, file);
+    assert.equal(languageOptions.parserOptions.projectService, true, file);
+  }
 });

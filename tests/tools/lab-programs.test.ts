@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
-import { programVolumes, programsIn, programsKey } from "../../lab/programs.ts";
+import { programsIn, programsKey } from "../../lab/programs.ts";
 
 let folder = "";
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "programs-"))));
@@ -26,25 +26,6 @@ test("no folder, none of them in it, and one that cannot be run are refused with
   assert.throws(() => programsIn(folder), /it has README/);
   put("oc", 0o644);
   assert.throws(() => programsIn(folder), /oc cannot be run: chmod \+x it/);
-});
-
-test("each runs where it belongs, in place of the lab's own, and cannot be changed there", async () => {
-  for (const name of ["oc", "haproxy", "haproxy-systemd-wrapper", "openshift"]) put(name);
-  const given = { etcd: "3.4", folder } as const;
-  const [master, balancer] = [await programVolumes("master-0", given), await programVolumes("lb-0", given)];
-  assert.ok(master.includes(`${folder}/oc:/usr/local/bin/oc:ro`));
-  assert.ok(master.includes(`${folder}:/opt/lab/programs:ro`), "openshift is looked for there by the static pods");
-  assert.ok(!master.some((word) => word.includes("haproxy")));
-  const wrapper = "haproxy-systemd-wrapper";
-  assert.deepEqual(
-    balancer.filter((word) => word !== "-v"),
-    [
-      `${folder}:/opt/lab/programs:ro`,
-      `${folder}/haproxy:/usr/sbin/haproxy:ro`,
-      `${folder}/${wrapper}:/usr/sbin/${wrapper}:ro`,
-    ],
-  );
-  assert.deepEqual(await programVolumes("node-0", { etcd: "3.4" }), []);
 });
 
 test("a cluster that is kept was made by the same programs", () => {

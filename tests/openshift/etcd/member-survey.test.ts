@@ -1,6 +1,6 @@
 /**
  * Hashes as etcdctl prints them, the script of a round, and what is made of the answers. The round itself:
- * `tests/etcd-membership/look.test.ts`.
+ * `tests/etcd-membership/look.lab.test.ts`.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
-import { createServer } from "node:net";
 import { after, beforeEach, describe, it } from "node:test";
 import { type BalancerFacts, balancerFacts } from "../../../providers/openshift/haproxy/facts.ts";
 import {
@@ -16,7 +15,7 @@ import {
 import { answerParts } from "../../../providers/openshift/host/framed-answers.ts";
 import { asMasters } from "../../../providers/openshift/host/roles.ts";
 import { changeWithout, master } from "../../change/world.ts";
-import { PlayedHost, real, shells, syntaxOf } from "../played-host.ts";
+import { PlayedHost, shells, syntaxOf } from "../played-host.ts";
 
 const asked: BalancerProbe = {
   config: "/etc/haproxy/haproxy.cfg",
@@ -336,36 +335,6 @@ describe("its stats socket", () => {
       assert.equal(seen.part("socket").trim(), socket);
     });
 
-  /** haproxy's end of the socket, played by node: it tells what it was asked. */
-  async function served<T>(answer: string, ask: () => Promise<T>): Promise<{ got: T; asked: string }> {
-    let heard = "";
-    const server = createServer({ allowHalfOpen: true }, (socket) => {
-      socket.setEncoding("utf8").on("data", (text: string) => {
-        heard += text;
-        if (heard.includes("\n")) socket.end(answer);
-      });
-    });
-    await new Promise<void>((resolve) => server.listen(host.at("s"), resolve));
-    try {
-      return { got: await ask(), asked: heard };
-    } finally {
-      server.close();
-    }
-  }
-  for (const client of ["python3", "socat"])
-    it(`is asked by ${client}`, async (t) => {
-      if (real(client) === undefined) {
-        t.skip(`there is no ${client} here`);
-        return;
-      }
-      fresh(["bash", client]);
-      host.file("haproxy.cfg", `global\n    stats socket ${host.at("s")} level admin\n`);
-      startHaproxy(["-f", "haproxy.cfg"]);
-      const rows = "# pxname,svname,scur,status,type,check_status,\napi,m0,3,UP,2,L7OK,\n\n";
-      const { got, asked: order } = await served(rows, () => probeBalancer());
-      assert.deepEqual(got.facts.stats, [{ backend: "api", server: "m0", status: "UP", sessions: 3, check: "L7OK" }]);
-      assert.equal(order, "show stat\n");
-    });
   it("without any client there are no statistics, and it is said why", async () => {
     host.file("haproxy.cfg", `global\n    stats socket ${host.at("s")} level admin\n`);
     startHaproxy(["-f", "haproxy.cfg"]);

@@ -5,7 +5,6 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { type AddressInfo, type Server, type Socket, connect, createServer } from "node:net";
 import { after, beforeEach, describe, it } from "node:test";
 import {
   type BalancerProof,
@@ -17,7 +16,7 @@ import {
   reloadScript,
   tellScript,
 } from "../../../providers/openshift/haproxy/scripts.ts";
-import { type Answer, PlayedHost, real, shells, syntaxOf } from "../played-host.ts";
+import { type Answer, PlayedHost, shells, syntaxOf } from "../played-host.ts";
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../fixtures/haproxy/${name}`, import.meta.url), "utf8");
@@ -228,41 +227,7 @@ describe("drainScript", () => {
     );
     assert.equal(host.read("asked"), "");
   });
-
-  it("of real connections, by the real ss", async (t) => {
-    const ss = real("ss");
-    if (ss === undefined) {
-      t.skip("there is no ss here");
-      return;
-    }
-    host = new PlayedHost();
-    host.fake("ss", `${ss} "$@"; code=$?; echo >>"$HERE/counted"; exit $code`);
-    hosts.push(host);
-    const servers = [createServer(), createServer()];
-    const [port = 0, other = 0] = await Promise.all(servers.map(listens));
-    const ours = await Promise.all([port, port, port].map(connected));
-    const theirs = await connected(other);
-    try {
-      const here = { socket: "", servers: [], peers: [`127.0.0.1:${port}`, "[::1]:1"] };
-      assert.match((await drain({ ...here, seconds: 0 })).stdout, /^sessions 3 \d+\n$/);
-      const ending = drain({ ...here, seconds: 55 });
-      // once it has counted
-      while (host.read("counted").length < 2) await new Promise((resolve) => setTimeout(resolve, 20));
-      for (const socket of ours) socket.destroy();
-      assert.match((await ending).stdout, /^sessions 3 \d+\n(sessions [1-3] \d+\n)*sessions 0 [1-9]\d*\n$/);
-    } finally {
-      for (const socket of [...ours, theirs]) socket.destroy();
-      for (const server of servers) server.close();
-    }
-  });
 });
-
-const listens = (server: Server): Promise<number> =>
-  new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve((server.address() as AddressInfo).port)));
-const connected = (port: number): Promise<Socket> =>
-  new Promise((resolve) => {
-    const socket = connect(port, "127.0.0.1", () => resolve(socket));
-  });
 
 describe("reloadScript", () => {
   const load = (

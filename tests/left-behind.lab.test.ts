@@ -119,7 +119,7 @@ async function killed(isThere: (output: string) => boolean): Promise<void> {
   await ended(startPulumi("cancel", "--yes", "--stack", "toy"));
 }
 
-const options = hasEngine() ? {} : { skip: "npm test builds pulumi first" };
+const options = hasEngine() ? {} : { skip: "npm run test:lab builds pulumi first" };
 const reached = (method: string) => (): boolean =>
   existsSync(at("reached")) && readFileSync(at("reached"), "utf8") === method;
 

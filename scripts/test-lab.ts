@@ -1,0 +1,101 @@
+/**
+ * `npm run test:lab`: sets up what the tests need, then runs the local tests and the main stories, or those named.
+ * `--check` adds `npm run check`, after shellcheck is installed.
+ * `npm run test:all` passes `--all`, which adds `npm test`, the checks, every story and the grid of faults.
+ */
+import { availableParallelism } from "node:os";
+import { relative, resolve } from "node:path";
+import { run } from "node:test";
+import { spec } from "node:test/reporters";
+import { parseArgs } from "node:util";
+import { buildLab } from "../lab/build.ts";
+import { prepareLab, removeLab } from "../lab/lab.ts";
+import { programsIn } from "../lab/programs.ts";
+import { formatDuration } from "../providers/text/duration.ts";
+import { Failed, compiledModules } from "../tools/needs.ts";
+import { main, showProgress } from "../tools/say.ts";
+import { runChecks } from "./check.ts";
+import { formatSlowest, longestFirst, saveDurations } from "./testing/durations.ts";
+import { runQuickTests } from "./testing/run-quick.ts";
+import { selectLabTests } from "./testing/selection.ts";
+import { mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tiers.ts";
+
+/**
+ * A file is taken to hang after `minutes`, twice what it needs on a busy machine. Some local tests wait for deadlines,
+ * so there is one more of them than there are processors. Files that share the lab run one at a time.
+ */
+const stages = [
+  { tier: "local", label: "local tests", concurrency: availableParallelism() + 1, minutes: 25 },
+  { tier: "story", label: "stories on the lab", concurrency: 1, minutes: 45 },
+  { tier: "grid", label: "the grid of faults", concurrency: 1, minutes: 180 },
+] as const;
+
+/** Runs those of the files that belong to the stage. */
+async function runStage(stage: (typeof stages)[number], selected: readonly string[]): Promise<boolean> {
+  const { tier, label, concurrency, minutes } = stage;
+  const files = selected.filter((path) => tierPatterns[tier].test(path));
+  if (files.length === 0) return true;
+  const started = Date.now();
+  showProgress(`${label}: ${files.length} files`);
+  const durations = new Map<string, number>();
+  let success = false as boolean;
+  const ordered = concurrency > 1 ? longestFirst(files) : files;
+  const events = run({ files: ordered.map((path) => resolve(path)), concurrency, timeout: minutes * 60_000 });
+  events.on("test:summary", (summary) => {
+    if (summary.file === undefined) ({ success } = summary);
+    else durations.set(relative(".", summary.file), summary.duration_ms);
+  });
+  for await (const text of events.compose(new spec())) process.stdout.write(String(text));
+  saveDurations(durations);
+  showProgress(`${label}: slowest: ${formatSlowest(durations)}`);
+  showProgress(`${label}: ${success ? "passed" : "FAILED"} in ${formatDuration((Date.now() - started) / 1000)}`);
+  return success;
+}
+
+function parseOptions() {
+  const flag = { type: "boolean" } as const;
+  const options = { all: flag, check: flag, list: flag, programs: { type: "string" } } as const;
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch {
+    throw new Failed("usage: npm run test:lab -- [STORY… | PATH…] [--programs FOLDER] [--check] | --list");
+  }
+}
+
+function listStories(): number {
+  for (const path of testFilesOf("story"))
+    console.log(`${storyName(path)}${mainStories.includes(path) ? " (runs by default)" : ""}`);
+  return 0;
+}
+
+await main(async () => {
+  const { values, positionals } = parseOptions();
+  if (values.list === true) return listStories();
+  const isNamed = positionals.length > 0;
+  const isAll = values.all === true;
+  const byDefault = isAll ? testFilesOf("local", "story", "grid") : [...testFilesOf("local"), ...mainStories];
+  const files = isNamed ? selectLabTests(positionals) : byDefault;
+  // A story that is named runs whole.
+  if (isAll || isNamed) process.env["OPENSHIFT_MASTERS_TEST_ALL"] = "1";
+  if (values.programs !== undefined) {
+    const folder = resolve(process.env["INIT_CWD"] ?? ".", values.programs);
+    programsIn(folder);
+    process.env["OPENSHIFT_MASTERS_TEST_PROGRAMS"] = folder;
+  }
+  process.env["NODE_COMPILE_CACHE"] = compiledModules();
+  // The first main story's lab is prepared while the Pulumi CLI may still be compiling.
+  await buildLab("3.2.32", async (etcd) => (isNamed ? undefined : prepareLab({ masters: 5, etcd })));
+  const isWhole = isAll && !isNamed;
+  const passed = [!isWhole || (await runQuickTests({ files: testFilesOf("quick") }))];
+  try {
+    // The checks give way to the local tests by `nice`. They would not give way to the lab's hosts, which are in other
+    // control groups.
+    const [local, ...onLab] = stages;
+    const checks = isWhole || values.check === true ? [runChecks()] : [];
+    passed.push(...(await Promise.all([...checks, runStage(local, files)])));
+    for (const stage of onLab) passed.push(await runStage(stage, files));
+    return passed.every(Boolean) ? 0 : 1;
+  } finally {
+    if (files.some((path) => !tierPatterns.local.test(path))) await removeLab();
+  }
+});

@@ -1,0 +1,101 @@
+/** Runs the tests of `npm test`: one process for each folder of `tests/`, as many at once as there are processors. */
+import { readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { run } from "node:test";
+import { spec } from "node:test/reporters";
+import { groupBy, sumOf } from "../../providers/collections.ts";
+import { formatDuration } from "../../providers/text/duration.ts";
+import { showProgress } from "../../tools/say.ts";
+import { formatSlowest } from "./durations.ts";
+import { createPlainPath } from "./plain-path.ts";
+import type { TestSelection } from "./selection.ts";
+
+/** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
+const execArgv = ["--max-semi-space-size=64"];
+/** After this time, the tests of a folder are taken to hang. */
+const timeout = 15 * 60_000;
+
+interface FolderResult {
+  readonly passed: number;
+  readonly success: boolean;
+  readonly report: string;
+}
+
+const titleFilter = (title: string | undefined) =>
+  title === undefined ? {} : { testNamePatterns: title.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&") };
+
+/** @param durations gets the milliseconds of each file */
+async function runFolder({ files, title }: TestSelection, durations: Map<string, number>): Promise<FolderResult> {
+  const entry = join(import.meta.dirname, "shared-process.ts");
+  const events = run({ files: [entry], argv: files, execArgv, timeout, ...titleFilter(title) });
+  const result = { passed: 0, success: false };
+  const skipped: string[] = [];
+  events.on("test:pass", ({ name, nesting, skip, details }) => {
+    if (skip !== undefined) skipped.push(`"${name}" was skipped. Move it to a *.lab.test.ts file.\n`);
+    else if (nesting === 0) durations.set(name, details.duration_ms);
+    else if (details.type !== "suite") result.passed += 1;
+  });
+  events.on("test:summary", ({ file, success }) => {
+    if (file === undefined) result.success = success;
+  });
+  const report = await text(events.compose(new spec()));
+  return { ...result, success: result.success && skipped.length === 0, report: report + skipped.join("") };
+}
+
+/** Names the process that runs a file. Pulumi's SDK keeps its mocks in its modules, so such a file runs alone. */
+const processOf = (file: string): string =>
+  readFileSync(file, "utf8").includes("runtime.setMocks(") ? file : (/^tests\/[^/]+\//.exec(file)?.[0] ?? "tests/");
+
+/** The hosts run Linux, and their scripts use GNU options and /proc. */
+function withoutLinuxOnly(files: readonly string[]): readonly string[] {
+  if (process.platform === "linux") return files;
+  const runsScripts = /node:child_process|\/(?:played-host|local-host|played-etcd|needs)\.ts/;
+  const portable = files.filter((file) => !runsScripts.test(readFileSync(file, "utf8")));
+  showProgress(`skipping ${files.length - portable.length} files that run shell scripts for Linux`);
+  return portable;
+}
+
+/** @param verbose lists every test; otherwise only the tests of a folder with a failure are listed */
+export async function runQuickTests(selection: TestSelection, verbose = false): Promise<boolean> {
+  const started = Date.now();
+  const path = process.env["PATH"];
+  // The largest folders start first, so that no processor is idle at the end.
+  const queue = [...groupBy(withoutLinuxOnly(selection.files), processOf)].sort(([, a], [, b]) => b.length - a.length);
+  const durations = new Map<string, number>();
+  const results: FolderResult[] = [];
+  const work = async (): Promise<void> => {
+    for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
+      const [folder, files] = next;
+      const result = await runFolder({ ...selection, files }, durations);
+      results.push(result);
+      if (verbose || !result.success) process.stdout.write(result.report);
+      showProgress(`${folder} ${result.success ? `${result.passed} passed` : "FAILED"}`);
+    }
+  };
+  process.env["PATH"] = createPlainPath();
+  await Promise.all(Array.from({ length: availableParallelism() }, work));
+  process.env["PATH"] = path;
+  const passed = sumOf(results, (result) => result.passed);
+  const success = passed > 0 && results.every((result) => result.success);
+  if (!verbose) showProgress(`slowest: ${formatSlowest(durations)}`);
+  const took = formatDuration((Date.now() - started) / 1000);
+  showProgress(success ? `${passed} tests passed in ${took}` : `FAILED: ${passed} tests passed in ${took}`);
+  return success;
+}
+
+/** Runs each file in a process of its own, and again whenever a file that it imports changes. Ends with Ctrl-C. */
+export async function watchQuickTests({ files, title }: TestSelection): Promise<void> {
+  process.env["PATH"] = createPlainPath();
+  process.once("SIGINT", () => process.exit(130));
+  const events = run({
+    files: withoutLinuxOnly(files),
+    watch: true,
+    concurrency: true,
+    execArgv,
+    ...titleFilter(title),
+  });
+  events.on("test:watch:drained", () => showProgress("waiting for changes; press Ctrl-C to stop"));
+  for await (const part of events.compose(new spec())) process.stdout.write(String(part));
+}

@@ -1,0 +1,23 @@
+/** The help of the commands that are passed on to the engine. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { helpByName, helpOfPulumi } from "../../commands/help.ts";
+import { assertHelpEnding, cliSays } from "./help.ts";
+
+for (const [name, help] of Object.entries(helpByName).filter(([name]) => name in helpOfPulumi))
+  test(`${name} --help ends with an example and the path of its page`, () =>
+    // pulumi reads the example's options before it helps, and refuses one that it does not know
+    assertHelpEnding([...name.split(" "), ...(name === "up" ? [] : help.example.split(" "))], help));
+
+test("pulumi's own help of a command comes first", () =>
+  assert.match(cliSays("-s", "prod", "up", "-h").lines.join("\n"), /--skip-preview[^]*\n {2}--approved /));
+
+test("`help up` is `up --help`", () => assert.deepEqual(cliSays("help", "up"), cliSays("up", "--help")));
+
+for (const name of ["constructor", "toString"])
+  test(`${name} is an unknown command, reported without a stack trace`, () => {
+    const { status, lines } = cliSays(name);
+    assert.match(lines.join("\n"), new RegExp(`unknown command "${name}"`));
+    assert.doesNotMatch(lines.join("\n"), /^\s+at /m);
+    assert.notEqual(status, 0);
+  });

@@ -1,0 +1,55 @@
+/** Every test file is run by exactly one command, and the arguments of those commands select the right files. */
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { codeFolder } from "../../providers/text/own-command.ts";
+import { selectLabTests, selectQuickTests } from "../../scripts/testing/selection.ts";
+import { mainStories, testFilesOf, tierPatterns } from "../../scripts/testing/tiers.ts";
+
+const sourceOf = (path: string): string => readFileSync(join(codeFolder, path), "utf8");
+
+test("each test file is in exactly one tier", () => {
+  const files = globSync("{bench,commands,components,lab,providers,scripts,tests,tools}/**/*.{test,spec}.*", {
+    cwd: codeFolder,
+  });
+  assert.ok(files.length > 200, `only ${files.length} files were found`);
+  assert.deepEqual(
+    files.filter((path) => Object.values(tierPatterns).filter((pattern) => pattern.test(path)).length !== 1),
+    [],
+  );
+  assert.deepEqual(
+    mainStories.filter((path) => !testFilesOf("story").includes(path)),
+    [],
+  );
+});
+
+test("no file of npm test starts a server of the lab or depends on the user", () => {
+  const needsMore = /\/(?:sshd|ansible|browser|loopback-etcd|lab\/lab)\.ts";|process\.getuid/;
+  assert.deepEqual(
+    testFilesOf("quick").filter((path) => needsMore.test(sourceOf(path))),
+    [],
+  );
+});
+
+test("npm test takes a file, a folder, a part of a path or a part of a title", () => {
+  for (const word of ["tests/text/quote.test.ts", join(codeFolder, "tests/text/quote.test.ts"), "text/quote"])
+    assert.deepEqual(selectQuickTests([word]), { files: ["tests/text/quote.test.ts"] });
+  assert.deepEqual(
+    selectQuickTests(["tests/archive/"]).files,
+    testFilesOf("quick").filter((path) => path.startsWith("tests/archive/")),
+  );
+  const title = "is in exactly one tier";
+  assert.deepEqual(selectQuickTests([title]), { files: ["tests/scripts/tiers.test.ts"], title });
+});
+
+test("a story's name selects only that story", () =>
+  assert.deepEqual(selectLabTests(["return"]), ["tests/lab/return.test.ts"]));
+
+test("a word of another tier, or of none, is refused with the command to run", () => {
+  const unknown = ["no", "such", "test"].join("_");
+  assert.throws(() => selectQuickTests(["decommission"]), /Run: npm run test:lab -- decommission$/);
+  assert.throws(() => selectLabTests(["text/quote"]), /Run: npm test -- text\/quote$/);
+  assert.throws(() => selectQuickTests([unknown]), /No test matches/);
+  assert.throws(() => selectLabTests([unknown]), /test:lab -- --list$/);
+});

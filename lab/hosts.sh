@@ -43,6 +43,8 @@ common() {
       ETCDCTL_ENDPOINTS=https://192.0.2.1:2379 KUBECONFIG=/root/another-cluster LANG=de_DE.UTF-8 >"$d/etc/environment"
   fi
   { echo "127.0.0.1 localhost"; for n in "${hosts[@]}"; do named "$n"; done; } >"$d/etc/hosts"
+  # nothing listens there, so the lookup of any other name fails at once
+  echo "nameserver 127.0.0.1" >"$d/etc/resolv.conf"
 }
 named() { # its lines in /etc/hosts; without a load balancer the API's name leads to every master
   local m
@@ -517,7 +519,8 @@ cgroupDriver: cgroupfs
 failSwapOn: false
 makeIPTablesUtilChains: false
 clusterDomain: cluster.local
-clusterDNS: [172.30.0.10]
+# the lab has no cluster DNS: a pod's own loopback refuses a lookup at once
+clusterDNS: [127.0.0.1]
 evictionHard: {nodefs.available: "1%", imagefs.available: "1%", memory.available: 50Mi}
 imageGCHighThresholdPercent: 100
 registerWithTaints: []

@@ -82,10 +82,11 @@ export async function startHosts(
   { shape = [], ...contents }: HostContents & { shape?: readonly Shape[] } = {},
 ): Promise<void> {
   const called = (host: string) => (shape.includes("short-names") && isMasterName(host) ? host : qualifiedName(host));
-  for (const { name, subnet } of shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork])
+  // An internal network has no default route and is not forwarded. Its gateway is only this machine's address on it.
+  for (const { name, subnet, gateway } of shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork])
     await runCommand("bash", [
       "-c",
-      `podman network exists ${name} || podman network create ${name} --subnet ${subnet}`,
+      `podman network exists ${name} || podman network create ${name} --internal --disable-dns --subnet ${subnet} --gateway ${gateway}`,
     ]);
   await Promise.all(
     Object.entries(hosts).map(([host, address]) =>
@@ -142,7 +143,9 @@ async function startHost(
     "--network",
     attachment(labNetwork.name, address),
     ...(ssh === address ? [] : ["--network", attachment(sshNetwork.name, ssh)]),
+    // /etc/hosts and /etc/resolv.conf come from the host's tree, not from this machine
     "--no-hosts",
+    "--dns=none",
     "--ulimit",
     "nofile=1024:4096",
     "--ulimit",

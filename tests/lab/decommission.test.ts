@@ -25,6 +25,7 @@ import type { RetirementRecord } from "../../providers/retirement-report/record.
 import { endpointScript } from "../../providers/service-endpoints/apply.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
+import { assertLabIsClosed } from "./isolation.ts";
 import { nextYearTests } from "./next-year.ts";
 import { bringBack } from "./returns.ts";
 import {
@@ -115,6 +116,9 @@ test("wrong configuration is refused with the key, the value and what is expecte
   assert.match((await stack.preview()).output, /there is no key openshift-masters:noeds; there are ssh, masters, /);
   stack.edit(() => text);
 });
+
+test("the lab has no route to the outside, and unknown names fail at once on hosts and in pods", () =>
+  assertLabIsClosed(everyone));
 
 /** How many pieces each of some answers came in, on one connection. */
 async function pieces(host: string, answers: number): Promise<number[]> {

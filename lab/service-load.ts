@@ -13,6 +13,34 @@ import { buildOutputs } from "./cluster.ts";
 export interface ServiceLoadResult {
   readonly requests: number;
   readonly failed: readonly string[];
+  /** The failures that a stopped API which was still listed does not explain. */
+  readonly unexplained: readonly string[];
+}
+
+/** One uninterrupted period in which the service lists an address. */
+interface Listing {
+  readonly address: string;
+}
+
+interface Failure {
+  /** The listing from which the request took its address. */
+  readonly listing: Listing;
+  readonly isApiDown: boolean;
+  readonly text: string;
+}
+
+/** A restarted API answers 403 until it has loaded its roles, which may be before a slow second withdrawal. */
+const apiDownCodes = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "403"];
+
+/**
+ * A running API lists itself again every 10 s, so it may be listed when it stops, until the second withdrawal. Each API
+ * stops once. So its failures are those of an API that is down, all within one listing, and that listing has ended.
+ */
+function findUnexplained(failures: readonly Failure[], current: readonly Listing[]): Failure[] {
+  return failures.filter(({ listing, isApiDown }) => {
+    const first = failures.find((other) => other.listing.address === listing.address);
+    return !isApiDown || listing !== first?.listing || current.includes(listing);
+  });
 }
 
 const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name));
@@ -24,9 +52,10 @@ const file = (name: string): Buffer => readFileSync(join(buildOutputs.pki, name)
 export async function startServiceLoad(through: string, every = 100): Promise<{ stop(): Promise<ServiceLoadResult> }> {
   const common: RequestOptions = { ca: file("ca.crt"), servername: "kubernetes", port: 8443, agent: false };
   const admin: RequestOptions = { cert: file("admin.crt"), key: file("admin.key") };
-  const seen = { requests: 0, failed: [] as string[] };
+  let requests = 0;
+  const failures: Failure[] = [];
   const pending = new Set<Promise<void>>();
-  let addresses: readonly string[] = [];
+  let listings: readonly Listing[] = [];
   let known: () => void = () => undefined;
   const first = new Promise<void>((resolve) => (known = resolve));
   let isOver = false;
@@ -42,7 +71,7 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
       lines.on("line", (line) => {
         const found = addressesIn(line);
         if (found === undefined) return;
-        addresses = found;
+        listings = found.map((address) => listings.find((listing) => listing.address === address) ?? { address });
         known();
       });
       answer.on("error", () => undefined);
@@ -51,29 +80,35 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
     asked.end();
     end = () => asked.destroy();
   };
-  const ask = (host: string): Promise<void> =>
+  const ask = (listing: Listing): Promise<void> =>
     new Promise((resolve) => {
-      const fail = (why: string) => {
-        seen.failed.push(`${new Date().toISOString()} ${host}: ${why}`);
+      const host = listing.address;
+      const fail = ({ message, code = "" }: { message: string; code?: string }) => {
+        const text = `${new Date().toISOString()} ${host}: ${message}`;
+        failures.push({ listing, isApiDown: apiDownCodes.includes(code), text });
         resolve();
       };
       const asked = request({ ...common, host, path: "/version", timeout: 10_000 }, (answer) => {
-        answer.on("error", (error) => fail(error.message));
-        answer.on("end", () => (answer.statusCode === 200 ? resolve() : fail(`HTTP ${answer.statusCode ?? 0}`)));
+        answer.on("error", fail);
+        answer.on("end", () =>
+          answer.statusCode === 200
+            ? resolve()
+            : fail({ message: `HTTP ${answer.statusCode ?? 0}`, code: String(answer.statusCode) }),
+        );
         answer.resume();
       });
       asked.on("timeout", () => asked.destroy(new Error("no answer within 10 s")));
-      asked.on("error", (error) => fail(error.message));
+      asked.on("error", fail);
       asked.end();
     });
 
   watch();
   await first;
   const timer = setInterval(() => {
-    const address = addresses[Math.floor(Math.random() * addresses.length)];
-    if (address === undefined || pending.size > 50) return;
-    seen.requests += 1;
-    const request = ask(address).finally(() => pending.delete(request));
+    const listing = listings[Math.floor(Math.random() * listings.length)];
+    if (listing === undefined || pending.size > 50) return;
+    requests += 1;
+    const request = ask(listing).finally(() => pending.delete(request));
     pending.add(request);
   }, every);
   return {
@@ -82,7 +117,8 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
       isOver = true;
       end();
       await Promise.all(pending);
-      return seen;
+      const unexplained = findUnexplained(failures, listings);
+      return { requests, failed: failures.map(({ text }) => text), unexplained: unexplained.map(({ text }) => text) };
     },
   };
 }

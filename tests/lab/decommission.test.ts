@@ -483,6 +483,7 @@ test("5→3: pulumi up carries it out, planned anew where a file has changed, wh
   console.log(
     `decommission 5→3: through the kubernetes service ${inside.requests} requests, ${inside.failed.length} failed`,
   );
+  for (const failure of inside.failed) console.log(`  ${failure}`);
   shown = ran.output;
 });
 
@@ -527,6 +528,11 @@ test("… no request failed; what the API itself ended was asked again at once",
   assert.ok(clients.ended.watches > 0, "a watch lasts until the API ends it");
   const most = 2 * 5 * 15; // APIs that ended, and pairs of a source and a door, each with one kept connection; twice for luck
   assert.ok(clients.ended.kept <= most, `${clients.ended.kept} kept connections were ended`);
+});
+
+test("… through the kubernetes service, only requests to a stopped API failed, until its address was withdrawn", () => {
+  assert.deepEqual(inside.unexplained, []);
+  assert.ok(inside.requests > 100, `${inside.requests} requests`);
 });
 
 test("… etcd has three healthy members, without the retired ones", async () => {

@@ -6,6 +6,7 @@
 import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../text/quote.ts";
 import { atScriptEnd } from "../text/signals.ts";
+import { type UnitProperties, parseUnitProperties } from "../text/unit-properties.ts";
 
 /** What is run, for people too. */
 export const restartAloneCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
@@ -48,7 +49,8 @@ export function judgeRestart(stdout: string, units: readonly string[]): RestartV
     return {
       harm: `flanneld was restarted alone, and the host does not tell whether ${untold.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
     };
-  const hit = units.filter((unit) => before.get(unit) !== after.get(unit));
+  const hasChanged = (unit: string) => !hasSameProperties(before.get(unit), after.get(unit));
+  const hit = units.filter(hasChanged);
   if (hit.length > 0)
     return {
       harm: `${hit.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${hit.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
@@ -62,21 +64,22 @@ export function judgeRestart(stdout: string, units: readonly string[]): RestartV
   const tailOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
   if (restart === undefined)
     return { failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${tailOf("once")})` };
-  const flanneld = after.get("flanneld.service") ?? "";
-  if (restart.state === 0 && flanneld !== before.get("flanneld.service") && /^ActiveState=active$/m.test(flanneld))
-    return {};
-  const state = /^ActiveState=(.*)$/m.exec(flanneld)?.[1] ?? "unknown";
+  const state = after.get("flanneld.service")?.get("ActiveState") ?? "unknown";
+  if (restart.state === 0 && hasChanged("flanneld.service") && state === "active") return {};
   return {
     failed: `flanneld did not come back (${escapeControls(state)}; ${tailOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
   };
 }
 
-/** Unit → its properties, sorted. */
-const unitStates = (shown: string): ReadonlyMap<string, string> =>
+/** Unit → its properties. An empty line separates the units. */
+const unitStates = (shown: string): ReadonlyMap<string, UnitProperties> =>
   new Map(
     shown.split(/\n{2,}/).flatMap((block) => {
-      const lines = block.trim().split("\n").toSorted();
-      const id = lines.find((line) => line.startsWith("Id="));
-      return id === undefined ? [] : [[id.slice(3), lines.join("\n")] as const];
+      const properties = parseUnitProperties(block.trim());
+      const id = properties.get("Id");
+      return id === undefined ? [] : [[id, properties] as const];
     }),
   );
+
+const hasSameProperties = (a: UnitProperties = new Map(), b: UnitProperties = new Map()): boolean =>
+  a.size === b.size && [...a].every(([name, value]) => b.get(name) === value);

@@ -1,6 +1,7 @@
 /** Reads what `balancerProbe` prints. */
 import { maskLine } from "../../text/mask.ts";
 import { escapeControls, lastLines } from "../../text/quote.ts";
+import { parseUnitProperties } from "../../text/unit-properties.ts";
 import { isIpLiteral } from "../host/addresses.ts";
 import {
   type FileFacts,
@@ -56,7 +57,8 @@ export interface BalancerFacts {
  */
 export function balancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
   const parts = answerParts(stdout);
-  const [valid, stats, service] = [parts.get("valid"), parts.get("stats"), partText(parts.get("service"))];
+  const [valid, stats] = [parts.get("valid"), parts.get("stats")];
+  const service = parseUnitProperties(partText(parts.get("service")));
   const words = partLines(parts.get("words"));
   const [level = "", ...socket] = partWord(parts.get("socket")).split(" ");
   const { files, filesSeen } = configFiles(parts, path);
@@ -69,8 +71,8 @@ export function balancerFacts(stdout: string, path: string, api?: string): Balan
     options: partLines(parts.get("options")),
     valid: valid?.state === 0,
     validSeen: escapeControls(lastLines(partText(valid), 4).map(maskLine).join(" / ")),
-    active: /^ActiveState=(active|reloading)$/m.test(service),
-    canReload: /^CanReload=yes$/m.test(service),
+    active: ["active", "reloading"].includes(service.get("ActiveState") ?? ""),
+    canReload: service.get("CanReload") === "yes",
     version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
     workers: words.some((word) => word === "-W" || word === "-Ws"),
     unloaded: isUnloaded(parts),

@@ -1,6 +1,7 @@
 /** What every host is asked, read from the parts of its answer. */
 import { escapeControls, lastLines } from "../../text/quote.ts";
 import { sha256Hex } from "../../text/sha256.ts";
+import { parseUnitProperties } from "../../text/unit-properties.ts";
 import type { AnswerPart } from "./framed-answers.ts";
 
 /** Could not be asked, and why. */
@@ -113,15 +114,17 @@ export const readIdentity = (parts: ReadonlyMap<string, AnswerPart>): IdentityFa
 });
 
 export function readService(parts: ReadonlyMap<string, AnswerPart>, unit: string): ServiceFacts | undefined {
-  const answer = partText(parts.get(`service:${unit}`));
-  if (!/^LoadState=loaded$/m.test(answer)) return undefined;
-  const requiredBy = [...answer.matchAll(/^(?:RequiredBy|BoundBy|ConsistsOf)=(.+)$/gm)].flatMap(([, units = ""]) =>
-    units.split(" ").filter((name) => /^[\w:@.\\-]+\.\w+$/.test(name)),
-  );
+  const properties = parseUnitProperties(partText(parts.get(`service:${unit}`)));
+  if (properties.get("LoadState") !== "loaded") return undefined;
+  const requiredBy = [...properties]
+    .flatMap(([property, units]) =>
+      ["RequiredBy", "BoundBy", "ConsistsOf"].includes(property) ? units.split(" ") : [],
+    )
+    .filter((name) => /^[\w:@.\\-]+\.\w+$/.test(name));
   return {
     unit,
-    active: /^ActiveState=(active|activating|reloading)$/m.test(answer),
-    enabled: /^UnitFileState=enabled/m.test(answer),
+    active: ["active", "activating", "reloading"].includes(properties.get("ActiveState") ?? ""),
+    enabled: properties.get("UnitFileState")?.startsWith("enabled") ?? false,
     stale: partText(parts.get(`stale:${unit}`)).trim() === "stale",
     ...(requiredBy.length === 0 ? {} : { requiredBy: [...new Set(requiredBy)] }),
   };

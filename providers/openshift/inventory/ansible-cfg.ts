@@ -1,4 +1,7 @@
-/** The inventory and the log-in that an `ansible.cfg` names, read as Ansible does: with Python's `configparser`. */
+/**
+ * The inventory and the log-in that an `ansible.cfg` names, read as Ansible does: with Python's `configparser`.
+ * The `ini` package misreads this format: it has no `key: value` or continuation lines, and cuts a value at any `#`.
+ */
 import { Refusal } from "../../text/refusal.ts";
 
 const remedy = "name a file or folder in openshift-masters:inventory.path";

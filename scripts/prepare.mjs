@@ -2,8 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Missing, installPackages } from "../tools/install.mjs";
+import { Missing, installDevTools, installPackages, packageRoot } from "../tools/install.mjs";
 
 const root = new URL("../", import.meta.url);
 
@@ -44,9 +45,23 @@ async function compile() {
   return 0;
 }
 
+/** True for `npm install` or `npm ci` in this folder, as opposed to packing it or installing it elsewhere. */
+function isLocalInstall() {
+  const { npm_command: command, npm_config_local_prefix: prefix } = process.env;
+  return ["install", "ci"].includes(command) && prefix !== undefined && relative(prefix, packageRoot) === "";
+}
+
+async function prepare() {
+  if (!isLocalInstall()) return compile();
+  // For a git URL, npm first runs `npm install` in a temporary clone, with this variable set. It then runs this script
+  // a second time to pack the clone, and only that run has work to do.
+  if (process.env._PACOTE_NO_PREPARE_ === undefined) await installDevTools();
+  return 0;
+}
+
 if (process.env.OPENSHIFT_MASTERS_SOURCES === undefined)
   try {
-    process.exitCode = await compile();
+    process.exitCode = await prepare();
   } catch (error) {
     console.error(error instanceof Missing ? error.message : error);
     process.exitCode = 1;

@@ -1,15 +1,17 @@
 // The checkout's npm packages, by package-lock.json: JavaScript for Node 20, because nothing else is there before them.
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { locked } from "../providers/remote/machine/process-lock.mjs";
 
 export const packageRoot = fileURLToPath(new URL("..", import.meta.url));
 export const packagePrograms = join(packageRoot, "node_modules", ".bin");
 const marker = join(packageRoot, "node_modules", ".openshift-masters-lock");
+const devManifests = join(packageRoot, "tools", "dev");
+const devFolder = join(packageRoot, "node_modules", ".dev");
 const wanted = [22, 18];
 
 /** Something this machine has not got: its message is for people. */
@@ -28,6 +30,7 @@ function isCurrent() {
 function lockHash() {
   return createHash("sha256")
     .update(readFileSync(join(packageRoot, "package-lock.json")))
+    .update(readFileSync(join(devManifests, "package-lock.json")))
     .digest("hex");
 }
 
@@ -43,31 +46,58 @@ async function install() {
   say("installing the npm packages");
   rmSync(marker, { force: true }); // first, so that an interrupted install is never taken for a whole one
   const started = Date.now();
+  await cleanInstall(packageRoot);
+  await installDevTools();
+  writeFileSync(marker, lockHash());
+  say(`npm packages installed in ${((Date.now() - started) / 1000).toFixed(1)} s`);
+}
+
+/**
+ * Installs the packages of tools/dev and links them into node_modules. They are not devDependencies, because npm
+ * installs all of those before it builds the package from a git URL.
+ */
+export async function installDevTools() {
+  cpSync(devManifests, devFolder, { recursive: true });
+  await cleanInstall(devFolder);
+  const { packages } = JSON.parse(readFileSync(join(devManifests, "package-lock.json"), "utf8"));
+  for (const name of Object.keys(packages[""].dependencies)) {
+    linkDevTool(name);
+    for (const program of Object.keys(packages[`node_modules/${name}`].bin ?? {})) linkDevTool(join(".bin", program));
+  }
+  const node = await output(join(packagePrograms, "node"), ["--version"]);
+  if (node.code !== 0 || !isAtLeast(node.text.trim().replace(/^v/, ""), wanted))
+    throw new Missing(
+      `node_modules/.bin/node is ${node.text.trim() || "missing"}, and ${wanted.join(".")} is needed: npm did not run the install ` +
+        "script of the package `node`; run this again with npm_config_ignore_scripts=false.",
+    );
+}
+
+/** @param path relative to node_modules */
+function linkDevTool(path) {
+  const link = join(packageRoot, "node_modules", path);
+  rmSync(link, { recursive: true, force: true });
+  mkdirSync(dirname(link), { recursive: true });
+  symlinkSync(relative(dirname(link), join(devFolder, "node_modules", path)), link);
+}
+
+async function cleanInstall(folder) {
   // `npm pack --dry-run` hands its flag down
-  const npm = await output("npm", ["ci", "--no-fund", "--no-audit", "--no-dry-run"]);
+  const npm = await output("npm", ["ci", "--no-fund", "--no-audit", "--no-dry-run"], folder);
   if (npm.failed?.code === "ENOENT")
     throw new Missing(
       "npm is not installed: install it (it comes with Node; on Debian: apt-get install npm) and run this again.",
     );
   if (npm.code !== 0)
-    throw new Missing(`${npm.text}\nnpm ci failed (exit ${npm.code}) in ${packageRoot}; its words are above.`);
-  const node = await output(join(packagePrograms, "node"), ["--version"]);
-  if (node.code !== 0 || !isAtLeast(node.text.trim().replace(/^v/, ""), wanted))
-    throw new Missing(
-      `node_modules/.bin/node is ${node.text.trim() || "missing"}, and ${wanted.join(".")} is needed: npm did not run the install ` +
-        "script of the package `node`; run `npm rebuild node --ignore-scripts=false` and then this again.",
-    );
-  writeFileSync(marker, lockHash());
-  say(`npm packages installed in ${((Date.now() - started) / 1000).toFixed(1)} s`);
+    throw new Missing(`${npm.text}\nnpm ci failed (exit ${npm.code}) in ${folder}; its words are above.`);
 }
 
 /** npm's warnings about the user's own settings say nothing about this project: its output is shown on failure only. */
-function output(command, args) {
+function output(command, args, cwd = packageRoot) {
   return new Promise((resolve) => {
     let text = "";
     // nothing is compiled here: see prepare.mjs
     const env = { ...process.env, OPENSHIFT_MASTERS_SOURCES: "1" };
-    const child = spawn(command, args, { cwd: packageRoot, stdio: ["ignore", "pipe", "pipe"], env });
+    const child = spawn(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], env });
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", (part) => (text += part));
     child.on("error", (failed) => resolve({ failed, code: null, text: "" }));
     child.on("close", (code) => resolve({ code, text }));

@@ -6,7 +6,7 @@ import { delimiter, join } from "node:path";
 /** Shells, and programs of coreutils and the other packages that every Linux system has. */
 const utilities =
   `awk base64 basename bash cat chmod chown cmp cp cut date dd df diff dirname du echo env expr false find grep
-  gzip head hostname id kill ln ls mkdir mkfifo mktemp mv nice od printf readlink rm rmdir sed seq sh sha256sum shred
+  gzip head hostname id kill ln ls mkdir mkfifo mktemp mv nice od printf ps readlink rm rmdir sed seq setsid sh sha256sum shred
   sleep sort stat sync tail tar tee test timeout touch tr true uname uniq wc xargs yes`.split(/\s+/);
 
 const findOnPath = (name: string): string | undefined =>

@@ -87,7 +87,7 @@ test("the package's story types every command of the manual", () => {
 test("the manual has one way to type a command", () => {
   const scripts = manualPages.flatMap((page) => read(page).match(/npm run (?:-s )?[a-z][\w:]*/g) ?? []);
   assert.deepEqual(
-    scripts.filter((script) => !/ (?:demo|test:all|bench(?::\w+)?)$/.test(script)),
+    scripts.filter((script) => !/ (?:demo|test:all|test:lab|bench(?::\w+)?)$/.test(script)),
     // the sentence that says what stands for it in a checkout
     ["npm run pulumi"],
   );

@@ -40,7 +40,7 @@ async function runFolder({ files, title }: TestSelection, durations: Map<string,
   events.on("test:summary", ({ file, success }) => {
     if (file === undefined) result.success = success;
   });
-  const report = await text(events.compose(new spec()));
+  const report = await text(events.compose<NodeJS.ReadableStream>(new spec()));
   return { ...result, success: result.success && skipped.length === 0, report: report + skipped.join("") };
 }
 

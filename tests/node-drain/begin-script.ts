@@ -1,7 +1,5 @@
-import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
-import { it } from "node:test";
 import { PlayedHost, real } from "../openshift/played-host.ts";
 
 /** Runs a script as the transport does, with a standard input that stays open until somebody ends it. */

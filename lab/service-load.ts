@@ -29,8 +29,14 @@ interface Failure {
   readonly text: string;
 }
 
-/** A restarted API answers 403 until it has loaded its roles, which may be before a slow second withdrawal. */
-const apiDownCodes = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "403"];
+/**
+ * On a busy machine the new API may start before the second withdrawal. It opens its port long before it serves, so a
+ * connection waits, and it answers 403 until it has loaded its roles.
+ */
+const apiDownCodes = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "ETIMEDOUT", "403"];
+
+/** Long enough that a running API on a busy machine does not look stopped. */
+const timeoutSeconds = 60;
 
 /**
  * A running API lists itself again every 10 s, so it may be listed when it stops, until the second withdrawal. Each API
@@ -88,7 +94,7 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
         failures.push({ listing, isApiDown: apiDownCodes.includes(code), text });
         resolve();
       };
-      const asked = request({ ...common, host, path: "/version", timeout: 10_000 }, (answer) => {
+      const asked = request({ ...common, host, path: "/version", timeout: timeoutSeconds * 1000 }, (answer) => {
         answer.on("error", fail);
         answer.on("end", () =>
           answer.statusCode === 200
@@ -97,7 +103,9 @@ export async function startServiceLoad(through: string, every = 100): Promise<{ 
         );
         answer.resume();
       });
-      asked.on("timeout", () => asked.destroy(new Error("no answer within 10 s")));
+      asked.on("timeout", () =>
+        asked.destroy(Object.assign(new Error(`no answer within ${timeoutSeconds} s`), { code: "ETIMEDOUT" })),
+      );
       asked.on("error", fail);
       asked.end();
     });

@@ -7,15 +7,17 @@ export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) 
   const result: Record<string, U> = {};
   for (const key of Object.keys(map)) {
     const value = change(map[key] as T, key);
-    if (value === undefined) continue;
-    // Assigning to this key would set the prototype.
-    if (key === "__proto__") Object.defineProperty(result, key, { value, ...ordinaryProperty });
-    else result[key] = value;
+    if (value !== undefined) setKey(result, key, value);
   }
   return result;
 }
 
-const ordinaryProperty = { enumerable: true, writable: true, configurable: true };
+/** Several times faster than `Object.fromEntries`, and as safe: assigning to `__proto__` would set the prototype. */
+function setKey<T>(map: Record<string, T>, key: string, value: T): void {
+  if (key === "__proto__")
+    Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true });
+  else map[key] = value;
+}
 
 /** The same keys with other values, which are all awaited at the same time. */
 export async function awaitValues<T, U>(
@@ -26,8 +28,11 @@ export async function awaitValues<T, U>(
   return Object.fromEntries(await Promise.all(entries));
 }
 
-export const filterKeys = <T>(map: ByName<T>, keeps: (key: string, value: T) => boolean): Record<string, T> =>
-  Object.fromEntries(Object.entries(map).filter(([key, value]) => keeps(key, value)));
+export function filterKeys<T>(map: ByName<T>, keeps: (key: string, value: T) => boolean): Record<string, T> {
+  const result: Record<string, T> = {};
+  for (const key of Object.keys(map)) if (keeps(key, map[key] as T)) setKey(result, key, map[key] as T);
+  return result;
+}
 
 export const sumOf = <T>(items: readonly T[], amount: (item: T) => number): number =>
   items.reduce((sum, item) => sum + amount(item), 0);

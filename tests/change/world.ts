@@ -46,17 +46,20 @@ export type Given = string | Buffer | readonly [output: string, exit: number] | 
 
 const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
 /** A probe's output, in the very form of `framed-answers.ts`. */
-export const probed = (parts: Readonly<Record<string, Given>>): string =>
-  framed(Object.entries(parts).map(([name, given]) => frameOf(name, given)));
-function frameOf(name: string, given: Given): Buffer {
-  if (typeof given === "string" || Buffer.isBuffer(given)) return Buffer.concat([head(name, "0"), Buffer.from(given)]);
-  return "state" in given
-    ? head(name, given.state)
-    : Buffer.concat([head(name, "checked"), Buffer.from(`${given[0]}::${given[1]}\n`)]);
+export function probed(parts: Readonly<Record<string, Given>>): string {
+  const frames = Object.entries(parts).map(([name, given]) => frameOf(name, given));
+  return `\n${btoa(`${mark}\n${frames.join("")}\n${mark} end`)}\n`;
 }
-const head = (name: string, state: string): Buffer => Buffer.from(`\n${mark} ${name} ${state}\n`);
-const framed = (frames: readonly Buffer[]): string =>
-  `\n${Buffer.concat([Buffer.from(`${mark}\n`), ...frames, Buffer.from(`\n${mark} end`)]).toString("base64")}\n`;
+/** One character for each byte, which is what `btoa` takes. */
+const asBytes = (given: string | Buffer): string =>
+  typeof given === "string" && Buffer.byteLength(given) === given.length
+    ? given
+    : Buffer.from(given).toString("latin1");
+function frameOf(name: string, given: Given): string {
+  const head = (state: string): string => asBytes(`\n${mark} ${name} ${state}\n`);
+  if (typeof given === "string" || Buffer.isBuffer(given)) return head("0") + asBytes(given);
+  return "state" in given ? head(given.state) : `${head("checked")}${asBytes(given[0])}::${given[1]}\n`;
+}
 /** What a probe printed, as a text to search in. */
 export const printedProbe = (stdout: string): string =>
   Buffer.from(stdout.trim().split("\n").at(-1) ?? "", "base64").toString();

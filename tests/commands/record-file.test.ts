@@ -19,17 +19,17 @@ const recordOf = (lines: readonly string[], ...words: string[]): CliResult =>
 
 test("a retirement is found behind more nightly backups than fit into memory", () => {
   const folder = folderWith(retirement);
-  for (let night = 2; night < 1000; night += 1)
+  for (let night = 2; night < 500; night += 1)
     appendFileSync(join(folder, "transcript.jsonl"), `${nightlyRun(night).join("\n")}\n`);
-  // The transcript has 80 MiB.
+  // The transcript has 40 MiB.
   const record = (...words: string[]): string => {
-    const ran = runCli(["record", "--archive", folder, ...words], { NODE_OPTIONS: "--max-old-space-size=64" });
+    const ran = runCli(["record", "--archive", folder, ...words], { NODE_OPTIONS: "--max-old-space-size=32" });
     assert.equal(ran.status, 0, ran.stderr);
     return ran.stdout;
   };
   assert.match(record("120000"), /^who +ops@vm[^]*^leaves +m3$/m);
   assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*no seal is broken/);
-  assert.match(record(), /^949 earlier runs[^]* 1 +35 +done\n$/);
+  assert.match(record(), /^449 earlier runs[^]* 1 +35 +done\n$/);
 });
 
 test("two runs that got the same id on different days are two runs", () => {

@@ -160,7 +160,7 @@ beforeEach(() => {
   printedMessages = [];
   mock.method(console, "log", (line: string) => printedMessages.push(line));
 });
-afterEach(() => mock.restoreAll());
+afterEach(() => mock.reset());
 
 describe("check", () => {
   it("first time: nothing is added to the inputs", async () => {
@@ -310,13 +310,12 @@ describe("check", () => {
     assert.deepEqual(before, [undefined, four]);
   });
   it("what may pass by itself is waited for", async () => {
+    mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     let looks = 0;
     const judge = () => ({ refusals: [], passing: looks++ === 0 ? refusalsSaying("the API restarts") : [], notes: [] });
-    const { failures } = await checkInputs(
-      playedProvider(new PlayedHosts(), { judge }),
-      { masters: four },
-      { masters: three },
-    );
+    const checked = checkInputs(playedProvider(new PlayedHosts(), { judge }), { masters: four }, { masters: three });
+    await withPlayedClock(() => checked);
+    const { failures } = await checked;
     assert.deepEqual([failures, looks], [undefined, 2]);
     assert.match(printedMessages[0] ?? "", /^\[FlannelNetwork\] waiting up to \d+ s: the API restarts$/);
   });
@@ -750,10 +749,13 @@ describe("update", () => {
   });
 
   it("what passes by itself is waited for at `up` as well, on a fresh look", async () => {
+    mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     const hosts = new PlayedHosts(m0);
     const passing = [refusalsSaying("the API restarts"), []];
     const judge = () => ({ refusals: [], passing: passing.shift() ?? [], notes: [] });
-    const outs = await update(playedProvider(hosts, { judge }), olds, { masters: three });
+    const updated = update(playedProvider(hosts, { judge }), olds, { masters: three });
+    await withPlayedClock(() => updated);
+    const outs = await updated;
     assert.deepEqual([outs["pending"], hosts.forgot, hosts.left], [[], 1, []]);
     assert.equal(printedMessages[0], "[FlannelNetwork] waiting up to 60 s: the API restarts");
   });

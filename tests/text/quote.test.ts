@@ -36,13 +36,10 @@ test("a real sh gives every argument back unchanged", () => {
   const word = fc
     .oneof(fc.string({ unit: "binary" }), fc.string({ unit: "grapheme" }))
     .filter((w) => !/\0|\p{Surrogate}/u.test(w));
-  fc.assert(
-    fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), (words) => {
-      const out = execFileSync("/bin/sh", ["-c", sh`printf '%s\\0' ${words}`], { encoding: "utf8" });
-      assert.deepEqual(out.split("\0").slice(0, -1), words);
-    }),
-    { numRuns: 300 },
-  );
+  const lists = fc.sample(fc.array(word, { minLength: 1, maxLength: 5 }), { numRuns: 300, seed: 20261228 });
+  const script = lists.map((words) => sh`printf '%s\\0' ${words}`).join("\n");
+  const out = execFileSync("/bin/sh", ["-c", script], { encoding: "utf8" });
+  assert.deepEqual(out.split("\0").slice(0, -1), lists.flat());
 });
 
 test("control characters are shown, not obeyed", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { after, before, test } from "node:test";
 import fc from "fast-check";
 import {
   type ObservedMember,
@@ -150,6 +150,11 @@ for (const [what, picture, leaving, acknowledge, reasons] of REFUSED) {
     for (const [index, reason] of reasons.entries()) assert.match(decision.reasons[index]?.message ?? "", reason);
   });
 }
+
+// The properties create many refusals, and would spend most of their time on stack traces.
+const { stackTraceLimit } = Error;
+before(() => (Error.stackTraceLimit = 0));
+after(() => (Error.stackTraceLimit = stackTraceLimit));
 
 test("quorum and fault tolerance", () => {
   assert.deepEqual([1, 2, 3, 4, 5, 7].map(quorum), [1, 2, 2, 3, 3, 4]);

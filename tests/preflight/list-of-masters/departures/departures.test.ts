@@ -29,10 +29,14 @@ const toldRefusals = ({ refusals, harm }: StackRun): string => {
   return refusals.join("\n");
 };
 
+let adopted: Stack | undefined;
 beforeEach(async () => {
   ({ site, masters: siteMasters } = siteWith(4));
-  stack = new Stack(site);
-  quiet(await stack.up(configuredMasters(4)));
+  if (adopted === undefined) {
+    adopted = new Stack(site);
+    quiet(await adopted.up(configuredMasters(4)));
+  }
+  stack = adopted.copy(site);
 });
 
 /** The line of master-3 is deleted, and it leaves. */

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { editsOfStep } from "../../../../providers/change/show.ts";
 import type { Step } from "../../../../providers/change/step.ts";
+import { mapValues } from "../../../../providers/collections.ts";
 import { mayBeSameHost } from "../../../../providers/openshift/host/addresses.ts";
 import type { FileReplacement, HostAddresses } from "../../../../providers/openshift/host/facts.ts";
 import {
@@ -61,8 +62,10 @@ const wordsIn = (text: string): Set<string> =>
       .flatMap((word) => [word, word.replace(/:\d+$/, "")]),
   );
 
-/** Replaces the names, addresses and member ids of `world.ts` in a text by those of these masters. */
-function translatorFor(masters: readonly SiteMachine[]): (text: string) => string {
+type Parts = Readonly<Record<string, Given>>;
+
+/** Replaces the names, addresses and member ids of `world.ts` by those of these masters. */
+function translate(parts: Parts, masters: readonly SiteMachine[]): Parts {
   const words = new Map(
     masters.flatMap(({ name, address, member }, n) => [
       [master(n), name] as const,
@@ -71,14 +74,26 @@ function translatorFor(masters: readonly SiteMachine[]): (text: string) => strin
       [decimal(memberIdOf(n)), decimal(member)] as const,
     ]),
   );
-  const translated = new Map<string, string>();
-  return (text) => {
-    const result = translated.get(text) ?? text.replace(/[\w-]+(?:\.[\w-]+)*/g, (word) => words.get(word) ?? word);
-    translated.set(text, result);
-    return result;
-  };
+  const inOwn = (text: string): string => text.replace(/[\w-]+(?:\.[\w-]+)*/g, (word) => words.get(word) ?? word);
+  return mapValues(parts, (given): Given => {
+    if (typeof given === "string") return inOwn(given);
+    return isChecked(given) ? [inOwn(given[0]), given[1]] : given;
+  });
 }
-const translators = new Map<string, (text: string) => string>();
+
+const knownParts = new Map<string, Parts>();
+
+/** What a function of `world.ts` gives for these arguments, about these masters. Tests ask for it thousands of times. */
+function partsAbout<A extends unknown[]>(
+  masters: readonly SiteMachine[],
+  make: (...args: A) => Parts,
+  ...args: A
+): Parts {
+  const key = JSON.stringify([make.name, args, masters.map(({ name, address, member }) => [name, address, member])]);
+  const parts = knownParts.get(key) ?? translate(make(...args), masters);
+  knownParts.set(key, parts);
+  return parts;
+}
 
 export class Site {
   /** By their addresses. */
@@ -121,18 +136,6 @@ export class Site {
     return all.filter(({ gone }) => !gone.has(place));
   }
 
-  /** What `world.ts` says of as many masters, of these. */
-  #said(parts: Readonly<Record<string, Given>>, masters: readonly SiteMachine[]): Record<string, Given> {
-    const key = masters.map(({ name, address, member }) => `${name} ${address} ${member}`).join();
-    const inOwn = translators.get(key) ?? translatorFor(masters);
-    translators.set(key, inOwn);
-    const inOwnWords = (given: Given): Given => {
-      if (typeof given === "string") return inOwn(given);
-      return isChecked(given) ? [inOwn(given[0]), given[1]] : given;
-    };
-    return Object.fromEntries(Object.entries(parts).map(([name, given]) => [name, inOwnWords(given)]));
-  }
-
   /** What the host at this address prints; throws where nobody opens. */
   answer(address: string, what: string, script: string): string {
     const machine = this.at.get(address);
@@ -152,16 +155,16 @@ export class Site {
     const pools = this.#in("pools");
     if (script.includes("haproxy"))
       return machine.role === "balancer"
-        ? probed({ ...this.#said(balancerParts(machine.name, pools.length), pools), ...identity })
+        ? probed({ ...partsAbout(pools, balancerParts, machine.name, pools.length), ...identity })
         : probed({ ...identity, service: "LoadState=not-found\nActiveState=inactive\nCanReload=no\nMainPID=0\n" });
     const flannel = this.#in(`flannel on ${machine.address}`);
-    return probed({ ...this.#said(nodeParts(machine.name, flannel.length), flannel), ...identity });
+    return probed({ ...partsAbout(flannel, nodeParts, machine.name, flannel.length), ...identity });
   }
 
   #cluster(script: string): Record<string, Given> {
     const leaving = [...script.matchAll(/pods:([^' ]+)/g)].map(([, name = ""]) => name);
     const [nodes, serving] = [this.#in("node"), this.#in("api")];
-    const parts = this.#said(clusterParts(nodes.length, leaving), nodes);
+    const parts = partsAbout(nodes, clusterParts, nodes.length, leaving);
     const rows = String(Array.isArray(parts["nodes"]) ? parts["nodes"][0] : "")
       .replace(/^node-0.*\n/m, "")
       .replace(/^(\S+?)\|.*$/gm, (row, name: string) => {
@@ -169,7 +172,7 @@ export class Site {
         return row.replace("2023-11-01T10:00:00Z", machine?.since ?? "");
       });
     const others = this.#of("node").map(({ name, address }) => `${name}||True|${address}||map[zone:a]\n`);
-    const endpoints = this.#said(clusterParts(serving.length, []), serving)["endpoints"] ?? "";
+    const endpoints = partsAbout(serving, clusterParts, serving.length, [])["endpoints"] ?? "";
     return { ...parts, nodes: [`${rows}${others.join("")}`, 0], endpoints };
   }
 
@@ -177,7 +180,7 @@ export class Site {
   #host(machine: SiteMachine): Record<string, Given> {
     const of = (place: TouchedPlace): Record<string, Given> => {
       const all = this.#in(place);
-      return this.#said(masterParts(Math.max(0, all.indexOf(machine)), all.length), all);
+      return partsAbout(all, masterParts, Math.max(0, all.indexOf(machine)), all.length);
     };
     const [members, config, flannel] = [of("member"), of("config"), of(`flannel on ${machine.address}`)];
     const files = { "master-config": config["master-config"] ?? "", "master.env": config["master.env"] ?? "" };

@@ -5,6 +5,7 @@
 import type { Judgement } from "../../../../providers/change/judgement.ts";
 import type { Step } from "../../../../providers/change/step.ts";
 import type { Change, ExtraFacts } from "../../../../providers/change/world.ts";
+import { mapValues } from "../../../../providers/collections.ts";
 import { declaredResources } from "../../../../providers/lifecycle/declared-resources.ts";
 import { keptOutputs as keptOf } from "../../../../providers/lifecycle/outcome.ts";
 import { Lifecycle } from "../../../../providers/lifecycle/plan-apply-resume.ts";
@@ -126,11 +127,14 @@ export class Stack {
     this.#state = state;
   }
 
-  /** As it is now: the state of a day is put back later. */
-  copy(): Stack {
-    const copy = new Stack(this.#site, structuredClone(this.#state));
+  /**
+   * As it is now: the state of a day is put back later.
+   * @param site one that was built in the same way as this stack's own
+   */
+  copy(site = this.#site): Stack {
+    const copy = new Stack(site, structuredClone(this.#state));
     copy.#settings = this.#settings;
-    copy.#means = this.#means;
+    copy.#means = site === this.#site ? this.#means : mapValues(this.#means, ({ address }) => site.at.get(address));
     return copy;
   }
 

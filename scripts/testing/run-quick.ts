@@ -1,4 +1,4 @@
-/** Runs the tests of `npm test`: one process for each folder of `tests/`, as many at once as there are processors. */
+/** Runs the tests of `npm test` in a few processes. Starting one for each file would take longer than the tests. */
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
@@ -14,10 +14,10 @@ import type { TestSelection } from "./selection.ts";
 
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
 const execArgv = ["--max-semi-space-size=64"];
-/** After this time, the tests of a folder are taken to hang. */
+/** After this time, the tests of a process are taken to hang. */
 const timeout = 15 * 60_000;
 
-interface FolderResult {
+interface GroupResult {
   readonly passed: number;
   readonly success: boolean;
   readonly report: string;
@@ -27,11 +27,14 @@ const titleFilter = (title: string | undefined) =>
   title === undefined ? {} : { testNamePatterns: title.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&") };
 
 /** @param durations gets the milliseconds of each file */
-async function runFolder({ files, title }: TestSelection, durations: Map<string, number>): Promise<FolderResult> {
+async function runGroup({ files, title }: TestSelection, durations: Map<string, number>): Promise<GroupResult> {
   const entry = join(import.meta.dirname, "shared-process.ts");
   const events = run({ files: [entry], argv: files, execArgv, timeout, ...titleFilter(title) });
   const result = { passed: 0, success: false };
   const skipped: string[] = [];
+  // The summary counts only tests, so it misses a file that could not be loaded.
+  let failures = 0;
+  events.on("test:fail", () => (failures += 1));
   events.on("test:pass", ({ name, nesting, skip, details }) => {
     if (skip !== undefined) skipped.push(`"${name}" was skipped. Move it to a *.lab.test.ts file.\n`);
     else if (nesting === 0) durations.set(name, details.duration_ms);
@@ -41,12 +44,26 @@ async function runFolder({ files, title }: TestSelection, durations: Map<string,
     if (file === undefined) result.success = success;
   });
   const report = await text(events.compose<NodeJS.ReadableStream>(new spec()));
-  return { ...result, success: result.success && skipped.length === 0, report: report + skipped.join("") };
+  return { ...result, success: result.success && failures + skipped.length === 0, report: report + skipped.join("") };
 }
 
+/**
+ * Folders of `tests/` that share a process; all others share one more. The groups take about equally long. The last
+ * group does not load `tests/preflight/judged.ts`, whose stricter `Refusal.isSameAs` would fail the tests of `Refusal`.
+ */
+const groups = [
+  ["preflight"],
+  ["openshift"],
+  ["lifecycle"],
+  ["commands"],
+  ["archive", "remote", "scripts", "text", "tools"],
+];
+
 /** Names the process that runs a file. Pulumi's SDK keeps its mocks in its modules, so such a file runs alone. */
-const processOf = (file: string): string =>
-  readFileSync(file, "utf8").includes("runtime.setMocks(") ? file : (/^tests\/[^/]+\//.exec(file)?.[0] ?? "tests/");
+function processOf(file: string): string {
+  if (readFileSync(file, "utf8").includes("runtime.setMocks(")) return file;
+  return groups.find((folders) => folders.includes(file.split("/")[1] ?? ""))?.join(", ") ?? "other folders";
+}
 
 /** The hosts run Linux, and their scripts use GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {
@@ -57,25 +74,26 @@ function withoutLinuxOnly(files: readonly string[]): readonly string[] {
   return portable;
 }
 
-/** @param verbose lists every test; otherwise only the tests of a folder with a failure are listed */
+/** @param verbose lists every test; otherwise only the tests of a process with a failure are listed */
 export async function runQuickTests(selection: TestSelection, verbose = false): Promise<boolean> {
   const started = Date.now();
   const path = process.env["PATH"];
-  // The largest folders start first, so that no processor is idle at the end.
+  // The largest groups start first, so that no processor is idle at the end.
   const queue = [...groupBy(withoutLinuxOnly(selection.files), processOf)].sort(([, a], [, b]) => b.length - a.length);
   const durations = new Map<string, number>();
-  const results: FolderResult[] = [];
+  const results: GroupResult[] = [];
   const work = async (): Promise<void> => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-      const [folder, files] = next;
-      const result = await runFolder({ ...selection, files }, durations);
+      const [name, files] = next;
+      const result = await runGroup({ ...selection, files }, durations);
       results.push(result);
       if (verbose || !result.success) process.stdout.write(result.report);
-      showProgress(`${folder} ${result.success ? `${result.passed} passed` : "FAILED"}`);
+      showProgress(`${name}: ${result.success ? `${result.passed} passed` : "FAILED"}`);
     }
   };
   process.env["PATH"] = createPlainPath();
-  await Promise.all(Array.from({ length: availableParallelism() }, work));
+  // Some tests wait for a script's deadline, so there is one more process than there are processors.
+  await Promise.all(Array.from({ length: availableParallelism() + 1 }, work));
   process.env["PATH"] = path;
   const passed = sumOf(results, (result) => result.passed);
   const success = passed > 0 && results.every((result) => result.success);

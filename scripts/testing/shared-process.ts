@@ -1,6 +1,6 @@
 /**
  * Runs the test files in its arguments one after the other, in this process. Loading the program takes longer than
- * most files' tests, so the files of a folder load it once. Each file is a suite, which confines its hooks to it.
+ * most files' tests, so a group of files loads it once. Each file is a suite, which confines its hooks to it.
  */
 import { resolve } from "node:path";
 import { suite } from "node:test";

@@ -8,6 +8,7 @@ import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import type { Socket } from "node:net";
 import { join } from "node:path";
+import { createSecureContext } from "node:tls";
 import { messageOf } from "../providers/text/refusal.ts";
 import { runCommand } from "../tools/needs.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
@@ -129,8 +130,11 @@ class LoadClients {
     watches: 0,
     ended: { kept: 0, watches: 0 },
   };
-  readonly #tls = { ca: file("ca.crt"), servername: "kubernetes" };
-  readonly #admin = { cert: file("admin.crt"), key: file("admin.key") };
+  // The certificates are parsed once. Parsing them for each connection takes processor time from the lab's hosts.
+  readonly #tls = { secureContext: createSecureContext({ ca: file("ca.crt") }), servername: "kubernetes" };
+  readonly #admin = {
+    secureContext: createSecureContext({ ca: file("ca.crt"), cert: file("admin.crt"), key: file("admin.key") }),
+  };
   /**
    * Connections on which a request was answered. An agent's own `reusedSocket` does not tell of requests that waited in
    * its queue.

@@ -460,12 +460,10 @@ test("an approved plan is refused before anything is touched when a byte of one 
 test("5→3: pulumi up carries it out, planned anew where a file has changed, while clients ask through both load balancers and write to etcd", async () => {
   docker = await Promise.all(stayers.map(dockerSince));
   effects = await ObservedEffects.on(everyone);
-  const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], {
-    fresh: 100,
-    kept: 80,
-    reads: 1000,
-    watches: true,
-  });
+  // The full load saturates two slow cores, and the retirement then takes twice as long.
+  const rates =
+    onlyWithAll.skip === undefined ? { fresh: 100, kept: 80, reads: 1000 } : { fresh: 500, kept: 400, reads: 2000 };
+  const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], { ...rates, watches: true });
   const writer = startWriter(
     [8, 12, 13, 21, 22].map((last) => `192.168.55.${last}`),
     3,

@@ -15,6 +15,7 @@ import { masterBackup } from "../../providers/master-backup/resource.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { removalPlanOf } from "../change/world.ts";
+import { samples } from "../samples.ts";
 import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
 
 const top = mkdtempSync(join(tmpdir(), "retention-"));
@@ -309,8 +310,8 @@ test("random nights with failures, damage and wrong clocks never cost the last r
     for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
       assert.deepEqual(site.days(kind, "m0"), onBothSides(...good));
   });
-  await fc.assert(property, { seed: 20_261_227, numRuns: 12 });
-  assert.ok(removals > 100, `only ${removals} files were removed`);
+  await fc.assert(property, { seed: 20_261_227, numRuns: samples(12) });
+  assert.ok(removals > samples(100), `only ${removals} files were removed`);
 });
 
 /** The oldest first. */

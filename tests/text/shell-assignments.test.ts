@@ -4,6 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { sh } from "../../providers/text/quote.ts";
 import { dropItems, effectiveAssignment } from "../../providers/text/shell-assignments.ts";
+import { samples } from "../samples.ts";
 
 const value = (text: string): string | undefined => effectiveAssignment(text, "KEY")?.value;
 const refuses = (text: string, message: RegExp): void =>
@@ -108,7 +109,7 @@ test("agrees with the shell about every file it does not refuse", () => {
     ...["fi", "}", ")", '"', "'", "# don't", "KEY=x", 'KEY="y,z" # c', "export KEY='q'", "true", "if true; then", "{"],
   ].filter((line) => !/cat|hostname/.test(line));
   const files = fc
-    .sample(fc.array(fc.constantFrom(...lines), { maxLength: 7 }), { numRuns: 40_000, seed: 20261218 })
+    .sample(fc.array(fc.constantFrom(...lines), { maxLength: 7 }), { numRuns: samples(40_000), seed: 20261218 })
     .map((some) => some.join("\n"));
   const read = new Map<string, string>();
   for (const text of files) {
@@ -120,7 +121,7 @@ test("agrees with the shell about every file it does not refuse", () => {
     agreed++;
     assert.equal(seen, read.get(text), text);
   }
-  assert.ok(agreed > 3000, `only ${agreed} files compared`);
+  assert.ok(agreed > samples(3000), `only ${agreed} files compared`);
 });
 
 /**

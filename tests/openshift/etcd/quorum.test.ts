@@ -10,6 +10,7 @@ import {
   quorum,
 } from "../../../providers/openshift/etcd/quorum.ts";
 import { refusalTexts } from "../../../providers/text/refusal.ts";
+import { samples } from "../../samples.ts";
 
 const BOTH = ["below-three-masters", "even-members"];
 
@@ -200,8 +201,8 @@ test("random histories: asked again before each removal, quorum is never lost, n
       }
     },
   );
-  fc.assert(property, { numRuns: 20_000, seed: 6 });
-  assert.ok(seen.histories >= 10_000 && seen.removals > 10_000 && seen.refusals > 10_000, JSON.stringify(seen));
+  fc.assert(property, { numRuns: samples(20_000), seed: 6 });
+  assert.ok(Math.min(seen.histories, seen.removals, seen.refusals) > samples(10_000), JSON.stringify(seen));
 });
 
 /**
@@ -330,9 +331,9 @@ test("any cluster: dead first, leader last, nobody else; never past a sick survi
         if (led !== undefined && order.includes(led)) assert.equal(order.at(-1), led);
       },
     ),
-    { numRuns: 40_000 },
+    { numRuns: samples(40_000), seed: 6 },
   );
-  assert.ok(went > 500, `only ${went} decisions to go`);
+  assert.ok(went > samples(500), `only ${went} decisions to go`);
 });
 
 test("the answer does not depend on the order of listing", () => {

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
 import { editInventory } from "../../../providers/openshift/inventory/edit.ts";
 import type { InventoryForm } from "../../../providers/openshift/inventory/model/inventory.ts";
+import { samples } from "../../samples.ts";
 import { dropFromInventory, restoreToInventory } from "./one-file.ts";
 import { firstHostIn, groupsIn } from "./read.ts";
 
@@ -536,7 +537,7 @@ describe("properties", () => {
         assert.deepEqual(dropFromInventory(after.text, leaving, "ini"), { text: after.text, dropped: [] });
         assert.equal(restoreToInventory(after.text, text, leaving, "ini").text, text);
       }),
-      { numRuns: 1000 },
+      { numRuns: samples(1000) },
     );
   });
 
@@ -553,7 +554,7 @@ describe("properties", () => {
           left.splice(0, at + 1);
         }
       }),
-      { numRuns: 500 },
+      { numRuns: samples(500) },
     );
   });
 });

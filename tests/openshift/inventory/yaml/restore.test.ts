@@ -10,6 +10,7 @@ import { editInventory } from "../../../../providers/openshift/inventory/edit.ts
 import { readInventory } from "../../../../providers/openshift/inventory/file.ts";
 import { inventoryDifference } from "../../../../providers/openshift/inventory/model/compare.ts";
 import { Refusal } from "../../../../providers/text/refusal.ts";
+import { samples } from "../../../samples.ts";
 import { yamlInventory } from "../forms.ts";
 import { dropFromInventory, restoreToInventory } from "../one-file.ts";
 
@@ -136,9 +137,9 @@ describe("properties of coming back into YAML", () => {
         came += 1;
         assert.equal(restored(without.text, text, leaving), text);
       }),
-      { numRuns: 300, seed: 20261130 },
+      { numRuns: samples(300), seed: 20261130 },
     );
-    assert.ok(came > 100, String(came));
+    assert.ok(came > samples(100), String(came));
   });
 
   it("and when others changed the file in between: in its groups with its variables, and nobody else is changed, or not at all", () => {
@@ -167,7 +168,7 @@ describe("properties of coming back into YAML", () => {
           assert.equal(inventoryDifference(resolved(result.text), resolved(now), { leaving }), undefined);
         },
       ),
-      { numRuns: 300, seed: 20261130 },
+      { numRuns: samples(300), seed: 20261130 },
     );
     assert.ok(came > 3 * refused && refused > 0, `${came} came back, ${refused} did not`);
   });

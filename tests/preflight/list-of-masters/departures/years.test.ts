@@ -5,13 +5,14 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import fc from "fast-check";
+import { samples } from "../../../samples.ts";
 import { playYears, years } from "./years.ts";
 
 const isLong = process.env["OPENSHIFT_MASTERS_TEST_ALL"] !== undefined;
 /** The same years each time; `npm run test:all` plays others, for ten minutes. */
 const options = isLong
   ? { numRuns: 1_000_000, interruptAfterTimeLimit: 600_000, markInterruptAsFailure: false }
-  : { numRuns: 60, seed: 20261223 };
+  : { numRuns: samples(60), seed: 20261223 };
 
 it("nobody is struck who was not to leave", async () => {
   await fc.assert(

@@ -28,6 +28,7 @@ import { ObservedEffects } from "./effects.ts";
 import { assertLabIsClosed } from "./isolation.ts";
 import { nextYearTests } from "./next-year.ts";
 import { bringBack } from "./returns.ts";
+import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
   type PulumiRun,
   TestStack,
@@ -528,10 +529,8 @@ test("… no request failed; what the API itself ended was asked again at once",
   assert.ok(clients.ended.kept <= most, `${clients.ended.kept} kept connections were ended`);
 });
 
-test("… through the kubernetes service, only requests to a stopped API failed, until its address was withdrawn", () => {
-  assert.deepEqual(inside.unexplained, []);
-  assert.ok(inside.requests > 100, `${inside.requests} requests`);
-});
+test("… through the kubernetes service, only requests to a stopped API failed, until its address was withdrawn", () =>
+  assertOnlyStoppedApisFailed(inside));
 
 test("… etcd has three healthy members, without the retired ones", async () => {
   for (const host of threeStaying) {

@@ -20,6 +20,7 @@ import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { apiProcessScript } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { makeProjectFolder, npmInstall, runInFolder, tarball } from "./installed.ts";
+import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { type PulumiRun, TestStack, askEtcdctl, assertSucceeded, onlyWithAll, runScriptOn } from "./stack.ts";
 
 const stayingInShape = ["master-1", "master-2", "master-3"];
@@ -100,8 +101,7 @@ async function retire(
   assert.deepEqual(seen?.failed ?? [], []);
   if (inside !== undefined) {
     console.log(`through the kubernetes service ${inside.requests} requests, ${inside.failed.length} failed`);
-    // one API that ends while the service names it refuses 20 and more
-    assert.ok(inside.failed.length < 10, inside.failed.join("\n"));
+    assertOnlyStoppedApisFailed(inside);
   }
   const last = await stack.up();
   assertSucceeded(last);

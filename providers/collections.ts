@@ -12,7 +12,7 @@ export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) 
   return result;
 }
 
-/** Several times faster than `Object.fromEntries`, and as safe: assigning to `__proto__` would set the prototype. */
+/** Sets an own property, whatever the key. Assigning to `__proto__` would set the prototype. */
 function setKey<T>(map: Record<string, T>, key: string, value: T): void {
   if (key === "__proto__")
     Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true });

@@ -45,7 +45,11 @@ async function runStage(stage: (typeof stages)[number], selected: readonly strin
     if (summary.file === undefined) ({ success } = summary);
     else durations.set(relative(".", summary.file), summary.duration_ms);
   });
+  // The summary counts only tests, so it misses a suite whose own code throws.
+  let failures = 0;
+  events.on("test:fail", () => (failures += 1));
   for await (const text of events.compose(new spec())) process.stdout.write(String(text));
+  success &&= failures === 0;
   saveDurations(durations);
   showProgress(`${label}: slowest: ${formatSlowest(durations)}`);
   showProgress(`${label}: ${success ? "passed" : "FAILED"} in ${formatDuration((Date.now() - started) / 1000)}`);

@@ -102,6 +102,8 @@ async function retire(
   if (inside !== undefined) {
     console.log(`through the kubernetes service ${inside.requests} requests, ${inside.failed.length} failed`);
     assertOnlyStoppedApisFailed(inside);
+    // one API that ends while the service names it refuses 20 and more
+    assert.ok(inside.failed.length < 10, inside.failed.join("\n"));
   }
   const last = await stack.up();
   assertSucceeded(last);

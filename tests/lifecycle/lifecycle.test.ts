@@ -545,7 +545,6 @@ describe("update", () => {
   describe("a lost answer", () => {
     const restarts = (hosts: PlayedHosts) => hosts.commands.filter((command) => command.includes("restart"));
     beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
-    afterEach(() => mock.timers.reset());
     const ended = async <T>(work: Promise<T>): Promise<T> => {
       await withPlayedClock(() =>
         work.then(

@@ -19,6 +19,7 @@ import { formatSlowest, longestFirst, saveDurations } from "./testing/durations.
 import { runQuickTests } from "./testing/run-quick.ts";
 import { selectLabTests } from "./testing/selection.ts";
 import { mainStories, storyName, testFilesOf, tierPatterns } from "./testing/tiers.ts";
+import { watchVerdict } from "./testing/verdict.ts";
 
 /**
  * A file is taken to hang after `minutes`, twice what it needs on a busy machine. Some local tests wait for deadlines,
@@ -38,18 +39,14 @@ async function runStage(stage: (typeof stages)[number], selected: readonly strin
   const started = Date.now();
   showProgress(`${label}: ${files.length} files`);
   const durations = new Map<string, number>();
-  let success = false as boolean;
   const ordered = concurrency > 1 ? longestFirst(files) : files;
   const events = run({ files: ordered.map((path) => resolve(path)), concurrency, timeout: minutes * 60_000 });
-  events.on("test:summary", (summary) => {
-    if (summary.file === undefined) ({ success } = summary);
-    else durations.set(relative(".", summary.file), summary.duration_ms);
+  const hasPassed = watchVerdict(events);
+  events.on("test:summary", ({ file, duration_ms }) => {
+    if (file !== undefined) durations.set(relative(".", file), duration_ms);
   });
-  // The summary counts only tests, so it misses a suite whose own code throws.
-  let failures = 0;
-  events.on("test:fail", () => (failures += 1));
   for await (const text of events.compose(new spec())) process.stdout.write(String(text));
-  success &&= failures === 0;
+  const success = hasPassed();
   saveDurations(durations);
   showProgress(`${label}: slowest: ${formatSlowest(durations)}`);
   showProgress(`${label}: ${success ? "passed" : "FAILED"} in ${formatDuration((Date.now() - started) / 1000)}`);

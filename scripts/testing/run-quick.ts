@@ -11,6 +11,7 @@ import { showProgress } from "../../tools/say.ts";
 import { formatSlowest } from "./durations.ts";
 import { createPlainPath } from "./plain-path.ts";
 import type { TestSelection } from "./selection.ts";
+import { watchVerdict } from "./verdict.ts";
 
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
 const execArgv = ["--max-semi-space-size=64"];
@@ -30,21 +31,16 @@ const titleFilter = (title: string | undefined) =>
 async function runGroup({ files, title }: TestSelection, durations: Map<string, number>): Promise<GroupResult> {
   const entry = join(import.meta.dirname, "shared-process.ts");
   const events = run({ files: [entry], argv: files, execArgv, timeout, ...titleFilter(title) });
-  const result = { passed: 0, success: false };
+  const hasPassed = watchVerdict(events);
+  let passed = 0;
   const skipped: string[] = [];
-  // The summary counts only tests, so it misses a file that could not be loaded.
-  let failures = 0;
-  events.on("test:fail", () => (failures += 1));
   events.on("test:pass", ({ name, nesting, skip, details }) => {
     if (skip !== undefined) skipped.push(`"${name}" was skipped. Move it to a *.lab.test.ts file.\n`);
     else if (nesting === 0) durations.set(name, details.duration_ms);
-    else if (details.type !== "suite") result.passed += 1;
-  });
-  events.on("test:summary", ({ file, success }) => {
-    if (file === undefined) result.success = success;
+    else if (details.type !== "suite") passed += 1;
   });
   const report = await text(events.compose<NodeJS.ReadableStream>(new spec()));
-  return { ...result, success: result.success && failures + skipped.length === 0, report: report + skipped.join("") };
+  return { passed, success: hasPassed() && skipped.length === 0, report: report + skipped.join("") };
 }
 
 /**

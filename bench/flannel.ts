@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { flannelNetwork } from "../providers/flannel-network/resource.ts";
 import { engineProvider } from "../providers/lifecycle/provider.ts";
 import { Session } from "../providers/lifecycle/session.ts";
+import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { checkSettings } from "../providers/settings.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
@@ -44,6 +45,7 @@ await main(async () => {
       backup: { archive: join(hostsFolder, "backups") },
       flannel: { atOnce },
     }),
+    sshDriver,
   );
   const chains = new Map<string, { from: number; to: number }>();
   const step = session.step.bind(session);

@@ -8,6 +8,7 @@ import { etcdSnapshot } from "../providers/etcd-snapshot/resource.ts";
 import { type StepProgress, carryOutSteps } from "../providers/lifecycle/apply-carry-out.ts";
 import { changeFromInputs } from "../providers/lifecycle/change-from-inputs.ts";
 import { Session } from "../providers/lifecycle/session.ts";
+import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { hostsInService } from "../providers/master-backup/in-service.ts";
 import { planBackups } from "../providers/master-backup/plan.ts";
 import { masterBackup } from "../providers/master-backup/resource.ts";
@@ -24,7 +25,7 @@ export const backupCommandOptions = (words: readonly string[]): StackOptions =>
 export async function backupCommand(words: readonly string[]): Promise<number> {
   const options = backupCommandOptions(words);
   const settings = await openStack(options);
-  const session = new Session(settings, "backup");
+  const session = new Session(settings, sshDriver, { only: "backup" });
   try {
     const { set } = session;
     const { done, troubles } = await (options.quiet

@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { lastCompleteBackups } from "../providers/archive/remote/stored-sets.ts";
 import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
 import { Session } from "../providers/lifecycle/session.ts";
+import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
 import { preflight } from "../providers/preflight/resource.ts";
 import { Refusal } from "../providers/text/refusal.ts";
@@ -46,7 +47,7 @@ export async function doctorCommand(words: readonly string[]): Promise<number> {
 
 async function diagnose(options: DoctorOptions): Promise<Diagnosis> {
   const settings = await openStack(options);
-  const session = new Session(settings);
+  const session = new Session(settings, sshDriver);
   try {
     const secondsOf = await usualSeconds(session.archive);
     const looks = await Promise.all(

@@ -4,6 +4,7 @@ import { openingBy } from "../providers/archive/remote/open-archive.ts";
 import { type DrillOutcome, drillBackups } from "../providers/backup-drill/apply-drill.ts";
 import { type DrillReport, notTriedReport } from "../providers/backup-drill/report.ts";
 import { Session } from "../providers/lifecycle/session.ts";
+import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { withRole } from "../providers/openshift/host/roles.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { declaredHosts } from "../providers/settings.ts";
@@ -81,7 +82,7 @@ export async function drillCommand(words: readonly string[]): Promise<number> {
 
 async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
   const settings = await openStack(options);
-  const session = new Session(settings);
+  const session = new Session(settings, sshDriver);
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.entries(withRole(declaredHosts(settings), role)).map(([name, address]) => session.host(name, address));
   try {

@@ -2,6 +2,7 @@
 import type { LookAccess } from "../change/look-access.ts";
 import { editsOfStep } from "../change/show.ts";
 import type { Change, World } from "../change/world.ts";
+import type { AnsibleCheck, InventoryProbes } from "../lifecycle/probes.ts";
 import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import {
@@ -35,7 +36,7 @@ export async function askAnsible(session: LookAccess, world: World, change: Chan
   const machine = host === undefined ? thisMachine : session.host(host, address ?? host);
   const known = answersOfRun.get(session) ?? new Map<string, string>();
   answersOfRun.set(session, known);
-  return askAnsibleOn(machine, world, change, known);
+  return askAnsibleOn(machine, world, change, known, session.driver.probes);
 }
 
 export async function askAnsibleOn(
@@ -43,9 +44,12 @@ export async function askAnsibleOn(
   world: World,
   change: Change,
   known = new Map<string, string>(),
+  probes: Pick<InventoryProbes, "ansible"> = { ansible: compareInAnsible },
 ): Promise<Partial<World>> {
   const { inventory } = world;
   if (!isReachable(inventory)) return {};
+  const compare = (edits: readonly FileReplacement[], expected: ExpectedHosts): Promise<AnsibleAnswer> =>
+    probes.ansible(machine, { inventory, edits, expected, known });
   try {
     const out = planInventory(world, change).flatMap(editsOfStep);
     if (out.length > 0) {
@@ -57,14 +61,12 @@ export async function askAnsibleOn(
       );
       const all = inventory.texts.read();
       const keepsEtcd = { names: leavingNamesIn(all, hosts).keepsEtcd, groups: groupsKeptWithEtcd(all.resolved) };
-      return {
-        ansible: await compareInAnsible(machine, inventory, out, { names, onlyEtcd, keepsEtcd, back: false }, known),
-      };
+      return { ansible: await compare(out, { names, onlyEtcd, keepsEtcd, back: false }) };
     }
     const edits = planInventoryReturn(world, change).flatMap(editsOfStep);
     if (edits.length === 0) return {};
     const { back, names } = hostsPutBack(inventory, edits, change);
-    return { ansible: { ...(await compareInAnsible(machine, inventory, edits, { names, back: true }, known)), back } };
+    return { ansible: { ...(await compare(edits, { names, back: true })), back } };
   } catch (error) {
     return { ansible: { unanswered: messageOf(error) } };
   }
@@ -85,12 +87,9 @@ function hostsPutBack(inventory: InventoryFacts, edits: readonly FileReplacement
 const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>
   edits.find(({ before }) => before.path === path)?.after ?? text;
 
-async function compareInAnsible(
+export async function compareInAnsible(
   machine: ScriptRunner,
-  inventory: InventoryFacts,
-  edits: readonly FileReplacement[],
-  expected: ExpectedHosts,
-  known: Map<string, string>,
+  { inventory, edits, expected, known }: AnsibleCheck,
 ): Promise<AnsibleAnswer> {
   const strays = (inventory.strays ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
   const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {

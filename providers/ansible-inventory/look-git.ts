@@ -1,6 +1,7 @@
 /** Looks at earlier versions of the inventory: in its git work tree, and in the copies that we kept. */
 import { homedir } from "node:os";
 import type { Change, World } from "../change/world.ts";
+import type { InventoryProbes } from "../lifecycle/probes.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import {
@@ -17,16 +18,20 @@ import { thisMachine } from "../remote/machine/local-host.ts";
 import { hasUncommittedFiles } from "./plan-commit.ts";
 
 /** Adds git's facts to a local inventory, and the kept copies if uncommitted changes may be ours. */
-export async function askWorkTree({ inventory }: World, change: Change, home = homedir()): Promise<Partial<World>> {
+export async function askWorkTree(
+  { inventory }: World,
+  change: Change,
+  probes: Pick<InventoryProbes, "git" | "inventoryCopies">,
+): Promise<Partial<World>> {
   if (!isReachable(inventory) || change.settings.inventory.host !== undefined) return {};
-  const known = await askGit(inventory, home);
+  const known = await probes.git(inventory);
   const isRead =
     inventoryFiles(known).some(({ former }) => former !== undefined) || !hasUncommittedFiles(known, change);
-  return { inventory: isRead ? known : await readKeptCopies(thisMachine, known) };
+  return { inventory: isRead ? known : await probes.inventoryCopies(thisMachine, known) };
 }
 
 /** If git does not answer, the inventory counts as outside any work tree. Never throws. */
-async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
+export async function askGit(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * largestFile };
   const answer = await askHost(thisMachine, gitProbe(paths, home), options, (stdout) =>

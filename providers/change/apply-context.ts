@@ -1,6 +1,6 @@
 /** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
 import type { ChangedFacts } from "../lifecycle/look.ts";
-import type { Session } from "../lifecycle/session.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { clusterFacts, type ClusterFacts } from "../openshift/cluster/facts.ts";
 import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
@@ -12,17 +12,10 @@ import { waitSeconds } from "../remote/machine/clock.ts";
 import { requireEngine } from "../remote/machine/engine.ts";
 import { sh } from "../text/quote.ts";
 import { withDeclaredNames } from "./host-names.ts";
-import type { LearntFacts } from "./learnt.ts";
 import type { Step, Steps } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
-export interface StepContext {
-  readonly session: Session;
-  readonly change: Change;
-  readonly learnt: LearntFacts;
-  /** One line of progress, shown under the resource's name. */
-  readonly say: (text: string) => void;
-}
+export type { StepContext };
 
 /** A host of the change by its name, wherever it is declared. */
 export function hostOfChange(context: StepContext, name: string): RemoteHost {

@@ -1,15 +1,9 @@
 /** The part of the session that a look needs. */
+import type { Clock, ProbeContext, Probes } from "../lifecycle/probes.ts";
 import type { HostAddresses, Unreachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
-import type { RemoteHost } from "../remote/host/host.ts";
-import type { Settings } from "../settings.ts";
 
-export interface LookAccess {
-  readonly settings: Settings;
-  /** The folder of the off-host copies. */
-  readonly archive: string;
-  host(name: string, address: string): RemoteHost;
+export interface LookAccess extends ProbeContext {
+  readonly driver: { readonly probes: Probes; readonly clock: Clock };
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
-  encryption(): Promise<unknown>;
-  once<T>(name: string, work: () => Promise<T>): Promise<T>;
 }

@@ -16,7 +16,6 @@ import { ifReachable } from "../openshift/host/facts.ts";
 import { hasRole, withRole } from "../openshift/host/roles.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
-import { messageOf } from "../text/refusal.ts";
 
 /** Data counts as different only after so many looks. */
 const mostLooks = 3;
@@ -33,9 +32,7 @@ export async function surveyMembers(session: LookAccess, world: World, change: C
   let best: World["survey"];
   // a second one, where the first could not reach all that stay
   for (const [name, address] of through.slice(0, 2)) {
-    const survey = await surveyThrough(session.host(name, address), members).catch((error: unknown) => ({
-      unknown: messageOf(error),
-    }));
+    const survey = await session.driver.probes.members(session.host(name, address), members);
     if ("members" in survey && coversStayingMembers(survey, change)) return { survey };
     if (best === undefined || "unknown" in best) best = survey;
   }

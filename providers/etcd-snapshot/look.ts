@@ -2,6 +2,7 @@
 import { basename, dirname } from "node:path";
 import { z } from "zod";
 import { storedFileSchema, successorOfLost } from "../archive/remote/stored-sets.ts";
+import type { StoredSnapshot } from "../lifecycle/probes.ts";
 import type { Rehearsal } from "./apply-rehearsal.ts";
 import type { SnapshotRecord } from "./apply.ts";
 
@@ -13,7 +14,7 @@ const snapshotManifest = storedFileSchema.extend({
   v2: storedFileSchema.omit({ takenAt: true }).extend({ archive: z.string() }).nullable(),
 });
 
-export async function orLaterSnapshot(record: SnapshotRecord): Promise<SnapshotRecord> {
+export async function orLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
   const later = await successorOfLost(record, "etcd-snapshot", snapshotManifest, record.v2 ? [record.v2] : []);
   return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }

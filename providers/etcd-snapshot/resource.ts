@@ -12,7 +12,6 @@ import { type BackupRecord, withLaterArchives } from "../master-backup/apply.ts"
 import { hostsInBrief } from "../pages/outline.ts";
 import { applyPrune } from "./apply-prune.ts";
 import { type SnapshotRecord, applySnapshot } from "./apply.ts";
-import { orLaterSnapshot } from "./look.ts";
 import { planSnapshot } from "./plan.ts";
 
 export const etcdSnapshot = {
@@ -50,15 +49,15 @@ export const etcdSnapshot = {
       ),
     },
   }),
-  superseded: async ({ snapshot, configs }) => ({
-    ...(snapshot !== undefined && { snapshot: await orLaterSnapshot(snapshot as SnapshotRecord) }),
-    configs: await withLaterArchives(configs, "etcd-config"),
+  superseded: async ({ snapshot, configs }, probes) => ({
+    ...(snapshot !== undefined && { snapshot: await probes.orLaterSnapshot(snapshot as SnapshotRecord) }),
+    configs: await withLaterArchives(configs, "etcd-config", probes),
   }),
-  lost: async (outputs) => {
+  lost: async (outputs, probes) => {
     const snapshot = outputs["snapshot"] as SnapshotRecord | undefined;
     if (snapshot === undefined) return ["no snapshot is recorded: `up` takes one"];
     const configs = Object.values((outputs["configs"] ?? {}) as Record<string, BackupRecord>);
-    return lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : []), ...configs], "a fresh snapshot");
+    return lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : []), ...configs], "a fresh snapshot", probes);
   },
 } satisfies ResourceKind;
 

@@ -174,7 +174,7 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
     async () => {
       await permitChange(context);
       const work = async () => {
-        const result = await action.apply(context, step);
+        const result = await context.session.driver.apply(context, step);
         return typeof result === "object" && result !== null ? result : undefined;
       };
       return place === undefined ? work() : context.session.record.step(place, step, work);

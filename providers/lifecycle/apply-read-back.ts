@@ -6,7 +6,6 @@ import { stepLabel } from "../change/show.ts";
 import type { Step, Steps } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { unknownOutcomes } from "../remote/host/errors.ts";
-import { waitSeconds } from "../remote/machine/clock.ts";
 import { requireEngine } from "../remote/machine/engine.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-carry-out.ts";
@@ -45,9 +44,10 @@ async function readStepsBack(
   open: readonly Step[],
   lost: unknown,
   look: () => Promise<FreshPlan>,
-  say: (text: string) => void,
+  { session, say }: StepContext,
 ): Promise<readonly Step[]> {
-  const end = Date.now() + Math.max(...open.map((step) => patienceFor(step, lost))) * 1000;
+  const { clock } = session.driver;
+  const end = clock.now() + Math.max(...open.map((step) => patienceFor(step, lost))) * 1000;
   say(
     `the answer was lost (${messageOf(lost)}); reading back what the hosts show of: ${open.map(stepLabel).join("; ")}`,
   );
@@ -58,12 +58,12 @@ async function readStepsBack(
       say("the answer was lost; the hosts show it done");
       return due;
     }
-    if (Date.now() >= end)
+    if (clock.now() >= end)
       throw new Error(
         `${messageOf(lost)}\nread back: ${wrong.join("; ")}; it is not repeated in this run: the next \`pulumi up\` looks again, and does what is still due`,
         { cause: lost },
       );
-    await waitSeconds(interval);
+    await clock.sleep(interval);
   }
 }
 
@@ -86,7 +86,7 @@ export async function carryOutOrReadBack(
       (step) => step.apart !== true && progress.begun.has(step) && !progress.done.has(step),
     );
     if (look === undefined || unknownOutcomes(error).length === 0 || open.length === 0) throw error;
-    const left = await readStepsBack(open, error, look, context.say);
+    const left = await readStepsBack(open, error, look, context);
     for (const step of open) {
       progress.done.add(step);
       context.session.record.readBack(plan.resource, step);

@@ -61,6 +61,8 @@ export class EngineLog {
   }
 }
 
+export type RunLog = Pick<EngineLog, keyof EngineLog>;
+
 export const withLabel = (label: string, text: string): string =>
   text
     .split("\n")

@@ -2,37 +2,29 @@
 import { resolve } from "node:path";
 import { askAnsible } from "../ansible-inventory/look-ansible-check.ts";
 import { defaultInventory } from "../ansible-inventory/look-default.ts";
-import { askWorkTree, readKeptCopies } from "../ansible-inventory/look-git.ts";
-import { askForInventory } from "../ansible-inventory/look.ts";
+import { askWorkTree } from "../ansible-inventory/look-git.ts";
 import { missingMasters } from "../ansible-inventory/plan-return.ts";
-import { archivedAuthorities } from "../archive/remote/archived-authority.ts";
-import { freeBytesFor } from "../archive/remote/local-archive.ts";
-import { flawOfDrill } from "../backup-drill/look.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
 import { isAtRest, isLeftInCluster, nobodyEverLeft, usesFlannel } from "../change/planner.ts";
-import { type Change, type ExtraFacts, type LocalFacts, type World, memberDownRisk } from "../change/world.ts";
+import { type Change, type ExtraFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
 import { lookForReturn } from "../master-return/look.ts";
 import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
 import { lookAtRoom } from "../node-drain/room/look.ts";
-import { type ClusterFacts, clusterFacts } from "../openshift/cluster/facts.ts";
-import { clusterProbe } from "../openshift/cluster/probe.ts";
+import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
-import { type BalancerFacts, balancerFacts } from "../openshift/haproxy/facts.ts";
-import { balancerProbe, balancerProbeOptions } from "../openshift/haproxy/probe.ts";
+import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
+import { balancerProbeOptions } from "../openshift/haproxy/probe.ts";
 import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../openshift/host/facts.ts";
-import { largestFile } from "../openshift/host/framed-answers.ts";
-import { identityOf, nodeNameOf, nodeNames, returningMasters } from "../openshift/host/identity.ts";
+import { identityOf, nodeNameOf, returningMasters } from "../openshift/host/identity.ts";
 import { type ClusterHosts, addressesOf, allWithRole, undeclaredLeaving, withRole } from "../openshift/host/roles.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
-import { type MasterFacts, type NodeFacts, masterFacts, nodeFacts } from "../openshift/master/facts.ts";
-import { masterProbe, nodeProbe } from "../openshift/master/probe.ts";
+import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import { lookAtUndeclared } from "../preflight/look.ts";
-import { askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
@@ -40,6 +32,7 @@ import { hostPatterns } from "../retirement-report/leftovers/words.ts";
 import { lookForLeftovers } from "../retirement-report/look.ts";
 import { haproxiesIn } from "../settings.ts";
 import { messageOf } from "../text/refusal.ts";
+import type { Probes } from "./probes.ts";
 
 /** Each adds its part of the world; never throws. */
 const extras: Readonly<
@@ -51,7 +44,7 @@ const extras: Readonly<
   room: lookAtRoom,
   survey: surveyMembers,
   ansible: askAnsible,
-  git: (_session, world, change) => askWorkTree(world, change),
+  git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
   undeclared: lookAtUndeclared,
   forReturn: lookForReturn,
   // they are part of every look in which they matter; whoever asks for them wants to know how they are now
@@ -108,6 +101,14 @@ export class CachedLooks {
 
   constructor(session: LookAccess) {
     this.#session = session;
+  }
+
+  get #probes(): Probes {
+    return this.#session.driver.probes;
+  }
+
+  #now(): number {
+    return this.#session.driver.clock.now();
   }
 
   /** Forgets the facts that a step on this host outdates. */
@@ -170,13 +171,13 @@ export class CachedLooks {
   /** The cached answer if it is recent enough, else a new one. */
   #fresh<T extends object>(key: string, ask: () => Promise<T>, source = ofSeveral): Promise<T> {
     const known = this.#seen.get(key);
-    if (known !== undefined && Date.now() - known.at < freshness * 1000) return known.seen as Promise<T>;
+    if (known !== undefined && this.#now() - known.at < freshness * 1000) return known.seen as Promise<T>;
     const answer = ask();
-    const entry = { at: Date.now(), seen: answer, source };
+    const entry = { at: this.#now(), seen: answer, source };
     this.#seen.set(key, entry);
     // an answer's age counts from its arrival
     void answer.then(
-      () => (entry.at = Date.now()),
+      () => (entry.at = this.#now()),
       () => undefined,
     );
     return answer;
@@ -191,7 +192,7 @@ export class CachedLooks {
       this.#balancers(change),
       this.#inventory(withNodesLeaving),
       this.#cluster(change),
-      this.#local(),
+      this.#probes.local(this.#session),
     ]);
     const known = withSeenNames({ hosts, cluster: firstCluster }, change);
     const isNew = Object.keys(now).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
@@ -209,12 +210,7 @@ export class CachedLooks {
   /** The archived certificate authorities of leaving hosts that cannot be asked. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
     const gone = filterKeys(change.leaves, (name) => name in hosts && !isReachable(hosts[name]));
-    return awaitValues(gone, (_host, name) => archivedAuthorities(this.#session.archive, name));
-  }
-
-  #probe<T>(name: string, address: string, script: string, read: (stdout: string) => T): Promise<T | Unreachable> {
-    const options = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
-    return askHost(this.#session.host(name, address), script, options, read);
+    return awaitValues(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
   }
 
   /** Looks at masters, hosts of etcd and leaving nodes. */
@@ -226,24 +222,23 @@ export class CachedLooks {
 
   async #master(name: string, address: string): Promise<MasterFacts | Unreachable> {
     const { directory } = this.#session.settings.backup;
-    const askedAt = Date.now();
+    const askedAt = this.#now();
     const dead = this.#gone.get(name);
     if (dead !== undefined && askedAt - dead.at < goneFreshness * 1000) return dead.facts;
-    const facts = await this.#probe(name, address, masterProbe({ address, backupDirectory: directory }), masterFacts);
+    const facts = await this.#probes.master(this.#session.host(name, address), directory);
     const { acknowledge } = this.#session.settings;
     if (!isReachable(facts) && [`host-gone:${name}`, memberDownRisk(name)].some((risk) => acknowledge.includes(risk)))
-      this.#gone.set(name, { at: Date.now(), facts });
-    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, askedAt, Date.now()) : undefined;
+      this.#gone.set(name, { at: this.#now(), facts });
+    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, askedAt, this.#now()) : undefined;
     return isReachable(facts) && ahead ? { ...facts, identity: { ...facts.identity, ahead } } : facts;
   }
 
   #balancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
     return awaitValues(haproxiesIn(this.#session.settings), (entry, name) =>
       askAtApiPort(entry, change, (api) => {
-        const script = balancerProbe(balancerProbeOptions(entry, change, api));
-        const ask = () =>
-          this.#probe(name, entry.address, script, (stdout) => balancerFacts(stdout, entry.config, api));
-        return this.#fresh(`${name} ${script}`, ask, { of: "other host", host: name });
+        const probe = balancerProbeOptions(entry, change, api);
+        const ask = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
+        return this.#fresh(`${name} ${JSON.stringify(probe)}`, ask, { of: "other host", host: name });
       }),
     );
   }
@@ -271,25 +266,16 @@ export class CachedLooks {
 
   /** @param within seconds for which a node's facts are reused */
   async #askNodes(within: number): Promise<World["nodes"]> {
-    const since = Date.now() - within * 1000;
+    const since = this.#now() - within * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
     const old = hosts.filter(([name]) => (this.#nodesSeen.get(name)?.at ?? -Infinity) <= since);
     await runConcurrently(old, nodesAtOnce, async ([name, { address }]) => {
-      const at = Date.now();
-      this.#nodesSeen.set(name, { at, facts: await this.#probe(name, address, nodeProbe(), nodeFacts) });
+      const at = this.#now();
+      this.#nodesSeen.set(name, { at, facts: await this.#probes.node(this.#session.host(name, address)) });
     });
     return Object.fromEntries(
       hosts.map(([name]) => [name, this.#nodesSeen.get(name)?.facts ?? { unreachable: "it was not looked at" }]),
     );
-  }
-
-  async #local(): Promise<LocalFacts> {
-    const keyFlaw = await this.#session.encryption().then(() => undefined, messageOf);
-    const { settings, archive } = this.#session;
-    const drillFlaw = settings.backup.drill
-      ? await this.#session.once("drill", () => flawOfDrill(settings))
-      : undefined;
-    return { keyFlaw, freeForArchive: await freeBytesFor(archive), ...(drillFlaw !== undefined && { drillFlaw }) };
   }
 
   #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
@@ -306,10 +292,11 @@ export class CachedLooks {
     const words = [...undeclaredLeaving(change), ...Object.keys(returningMasters(change))].map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
-    const facts = await askForInventory(machine, there, words.join("|"), this.#texts);
+    const facts = await this.#probes.inventory(machine, there, words.join("|"), this.#texts);
     if ("unreachable" in facts) return facts;
     this.#texts = facts.texts;
-    const complete = missingMasters(facts, change).length > 0 ? await readKeptCopies(machine, facts) : facts;
+    const complete =
+      missingMasters(facts, change).length > 0 ? await this.#probes.inventoryCopies(machine, facts) : facts;
     return { ...complete, ...("through" in location && { through: location.through }) };
   }
 
@@ -321,12 +308,11 @@ export class CachedLooks {
   async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(withRole(withLeavingNodes(change).leaves, "node"));
-    const probe = clusterProbe(leaving, nodeNames(leaving, change));
     const staying = withRole(change.stays, "master");
     // whether the only master stays or comes back may not be judged yet
     const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
-      last = await this.#probe(name, address, probe, clusterFacts);
+      last = await this.#probes.cluster(this.#session.host(name, address), leaving, change);
       if (isReachable(last) && last.unknown.length === 0) return last;
     }
     return last;

@@ -35,6 +35,7 @@ import {
   withoutHosts,
 } from "./change-from-inputs.ts";
 import { requireWholeRun, waitingOrder } from "./declared-resources.ts";
+import type { LocalProbes } from "./probes.ts";
 import { Interrupted } from "./interruption.ts";
 import {
   addToRetirements,
@@ -164,17 +165,18 @@ export class Lifecycle {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
     const more = before === undefined && kind.departures !== undefined ? (["undeclared"] as const) : [];
-    const end = Date.now() + secondsToPass * 1000;
+    const { clock } = this.#session().driver;
+    const end = clock.now() + secondsToPass * 1000;
     for (let announced = false; ; announced = true) {
       const wanted = await ask();
       const { world, change } = await this.#look(wanted, more);
       const judgement = this.#judgement(world, change, before, olds);
       const refusals = [...judgement.refusals, ...judgement.passing];
-      const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && Date.now() < end;
+      const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && clock.now() < end;
       if (!waits) return { asked: wanted, world, change, judgement: { ...judgement, refusals } };
       if (!announced)
         this.#now(news, `waiting up to ${secondsToPass} s: ${refusalTexts(judgement.passing).join("; ")}`);
-      await new Promise((resolve) => setTimeout(resolve, 2000));
+      await clock.sleep(2);
       this.#session().forget();
     }
   }
@@ -287,7 +289,7 @@ export class Lifecycle {
         const known = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
         await this.#pages.showEnd(after.world, after.change, known);
       }
-      const at = new Date().toISOString();
+      const at = new Date(session.driver.clock.now()).toISOString();
       for (const retirement of Object.values(record)) retirement.at ||= at;
       return {
         ...keptOutputs(kind, news, olds),
@@ -343,7 +345,7 @@ export class Lifecycle {
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
-      const { superseded, lost } = await keptFilesOf(kind, props);
+      const { superseded, lost } = await keptFilesOf(kind, props, session.driver.probes);
       const undone = [...lost, ...steps.map(stepLabel)];
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(driftOfStep), ...notes])
@@ -374,11 +376,15 @@ export class Lifecycle {
 }
 
 /** Later files are looked for only when one is lost: each look hashes them all. */
-async function keptFilesOf(kind: ResourceKind, outputs: Outputs): Promise<{ superseded: Outputs; lost: string[] }> {
-  const lost = (await kind.lost?.(outputs)) ?? [];
+async function keptFilesOf(
+  kind: ResourceKind,
+  outputs: Outputs,
+  probes: LocalProbes,
+): Promise<{ superseded: Outputs; lost: string[] }> {
+  const lost = (await kind.lost?.(outputs, probes)) ?? [];
   if (lost.length === 0 || kind.superseded === undefined) return { superseded: {}, lost };
-  const superseded = await kind.superseded(outputs);
-  return { superseded, lost: (await kind.lost?.({ ...outputs, ...superseded })) ?? [] };
+  const superseded = await kind.superseded(outputs, probes);
+  return { superseded, lost: (await kind.lost?.({ ...outputs, ...superseded }, probes)) ?? [] };
 }
 
 const refusedCheck = (

@@ -3,10 +3,13 @@
  * out of its diffs; the rest of the program, and states of the first releases, have the plain names.
  */
 import type * as pulumi from "@pulumi/pulumi";
+import { resourceChain } from "../chain.ts";
+import { settingsFrom } from "../settings.ts";
+import { Refusal } from "../text/refusal.ts";
 import { leavingKeys } from "./outcome.ts";
 import { Lifecycle } from "./plan-apply-resume.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
-import type { Session } from "./session.ts";
+import { type Driver, Session } from "./session.ts";
 
 /** Pulumi's own. */
 const engineProperties = ["__provider", "__defaults"];
@@ -84,6 +87,25 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     // forgets, and harms nothing: the engine runs deletes last, and a destroy must leave the cluster as it is
     delete: () => Promise.resolve(),
   } satisfies pulumi.dynamic.ResourceProvider;
+}
+
+/** One provider for each type. They share the one session of this process. */
+export function createProviders(driver: Driver): Readonly<Record<string, pulumi.dynamic.ResourceProvider>> {
+  let session: Session | undefined;
+  // Settings and keys come from the stack's configuration, here and only here: never through inputs.
+  const configure = ({ config }: pulumi.dynamic.ConfigureRequest): Promise<void> => {
+    session ??= new Session(
+      settingsFrom((key) => config.get(`openshift-masters:${key}`)),
+      driver,
+    );
+    return Promise.resolve();
+  };
+  const current = (): Session => {
+    if (session === undefined)
+      throw new Refusal("settings", "the provider was not configured: is the stack's configuration complete?");
+    return session;
+  };
+  return Object.fromEntries(resourceChain.map((kind) => [kind.type, { configure, ...engineProvider(kind, current) }]));
 }
 
 interface Checked {

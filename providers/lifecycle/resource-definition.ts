@@ -8,7 +8,8 @@ import type { HostAddresses } from "../openshift/host/facts.ts";
 import type { PartBrief } from "../pages/outline.ts";
 import type { Departures } from "../preflight/list-of-masters/departures.ts";
 import type { Settings } from "../settings.ts";
-import { Refusal } from "../text/refusal.ts";
+import type { Refusal } from "../text/refusal.ts";
+import type { LocalProbes } from "./probes.ts";
 
 /** A map keyed by host name, the resource's further inputs, and those that `check` adds. */
 export type Inputs = Record<string, unknown>;
@@ -66,9 +67,9 @@ export interface ResourceKind {
   /** What the records of the steps become among the outputs. `back`: masters that are retired no more. */
   remember?(records: readonly { step: Step; record: object }[], before: Outputs, back?: readonly string[]): Outputs;
   /** Its outputs that name files, with later files in place of those that are gone or altered. */
-  superseded?(outputs: Outputs): Promise<Outputs>;
+  superseded?(outputs: Outputs, probes: LocalProbes): Promise<Outputs>;
   /** Which of the files in its outputs are gone or altered; one line each. */
-  lost?(outputs: Outputs): Promise<string[]>;
+  lost?(outputs: Outputs, probes: LocalProbes): Promise<string[]>;
   /** Drift that `read` reports and no update mends. */
   notes?(world: World, change: Change, outputs: Outputs): string[];
 }

@@ -27,7 +27,7 @@ import type { RetirementRecord } from "../retirement-report/record.ts";
 import { formatDuration } from "../text/duration.ts";
 import type { Refusal } from "../text/refusal.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
-import { EngineLog, withLabel } from "./engine-log.ts";
+import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
 import { usualSeconds } from "./usual-seconds.ts";
 
 /** A resource's steps, and whether they will be done. */
@@ -38,7 +38,7 @@ interface ShownPart extends PlannedPart {
 }
 
 export class RunPages {
-  readonly log = new EngineLog();
+  readonly log: RunLog;
   /** Is this the process of a preview? */
   previews = false;
   readonly #archive: string;
@@ -57,7 +57,8 @@ export class RunPages {
   readonly #inHand = new Map<Step, number>();
 
   /** @param archive folder of the backups on this machine */
-  constructor(archive: string) {
+  constructor(archive: string, log: RunLog = new EngineLog()) {
+    this.log = log;
     this.#archive = archive;
   }
 

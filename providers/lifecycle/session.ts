@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { type Encryption, readEncryption } from "../archive/remote/encrypt.ts";
 import { type LearntFacts, nothingLearnt } from "../change/learnt.ts";
 import { ownLogInOf } from "../change/log-ins.ts";
+import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { withFirstSeen } from "../openshift/cluster/before.ts";
 import type { HostAddresses, Unreachable } from "../openshift/host/facts.ts";
@@ -11,25 +12,62 @@ import { leavingMasters, leavingMembers, withRole } from "../openshift/host/role
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { armFaults } from "../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
-import { type Lock, lockAll } from "../remote/lock/take-lock.ts";
+import type { Lock } from "../remote/lock/take-lock.ts";
 import { currentMoment, elapsedSince } from "../remote/machine/clock.ts";
 import { engineAnswers, requireEngine } from "../remote/machine/engine.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { withTiming } from "../remote/machine/timings.ts";
-import { RunRecord, type RunSubject } from "../remote/record/run-record.ts";
-import { Connections } from "../remote/ssh/connections.ts";
+import type { RunRecord, RunSubject } from "../remote/record/run-record.ts";
+import type { Connections } from "../remote/ssh/connections.ts";
 import type { LogInSettings, Settings } from "../settings.ts";
 import { Interruption } from "./interruption.ts";
 import { type ChangedFacts, CachedLooks } from "./look.ts";
+import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
 
 /** Seconds after which a connection that nobody uses is closed. */
 const idleSeconds = 120;
 
+/**
+ * The boundary between deciding and doing: a run collects every fact and carries out every step through its driver.
+ * The code above it decides which hosts are queried, and does Preflight, plans, scheduling, verification and pages.
+ */
+export interface Driver {
+  readonly clock: Clock;
+  readonly probes: Probes;
+  /** Carries out one step. @see StepAction.apply */
+  apply(context: StepContext, step: Step): Promise<unknown>;
+  /** @param say reports that a host's journal cannot be written */
+  connect(settings: Settings["ssh"], say: (text: string) => void): HostConnections;
+  /** Takes the lock on all of these hosts, or on none. @throws Refusal if another run holds it */
+  lock(hosts: readonly RemoteHost[], run: string): Promise<ClusterLock>;
+  /** @param say reports that the record cannot be written */
+  openRecord(archive: string, run: string, say: (text: string) => void): AuditRecord;
+}
+
+export type HostConnections = Omit<Connections, "shownKey">;
+export type ClusterLock = Omit<Lock, "add">;
+export type AuditRecord = Pick<RunRecord, keyof RunRecord>;
+
+export interface StepContext {
+  readonly session: Session;
+  readonly change: Change;
+  readonly learnt: LearntFacts;
+  /** One line of progress, shown under the resource's name. */
+  readonly say: (text: string) => void;
+}
+
+export interface SessionOptions {
+  readonly pages?: RunPages;
+  /** For the record: the run is not an `up`. */
+  readonly only?: RunSubject["only"];
+}
+
 export class Session {
   readonly settings: Settings;
-  readonly connections: Connections;
-  readonly record: RunRecord;
+  readonly driver: Driver;
+  readonly connections: HostConnections;
+  readonly record: AuditRecord;
   readonly pages: RunPages;
   readonly interruption = new Interruption(
     () => {
@@ -40,32 +78,36 @@ export class Session {
     },
     () => this.record.interrupt(),
   );
-  readonly #began = new Date().toISOString().replaceAll(/[-:]/g, "");
   /** Names this run in file names, locks and messages. */
-  readonly run = `${this.#began.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
-  readonly date = this.#began.slice(0, 8);
+  readonly run: string;
+  readonly date: string;
   /** The name of this run's set of backups. */
-  readonly set = `${this.date}-${this.run}`;
+  readonly set: string;
   readonly #made = currentMoment();
   #learnt = nothingLearnt;
   readonly #looks = new CachedLooks(this);
-  #lock: Promise<Lock> | undefined;
+  #lock: Promise<ClusterLock> | undefined;
   readonly #once = new Map<string, Promise<unknown>>();
   readonly #only: RunSubject["only"];
   /** The SSH settings of hosts whose lines were deleted. */
   readonly #logIns: Record<string, LogInSettings> = {};
   #steps = 0;
+  readonly #engineWatch: NodeJS.Timeout;
 
-  /** @param only for the record: the run is no `up` */
-  constructor(settings: Settings, only?: RunSubject["only"]) {
+  constructor(settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.settings = settings;
+    this.driver = driver;
     this.#only = only;
-    this.pages = new RunPages(this.archive);
+    const began = new Date(driver.clock.now()).toISOString().replaceAll(/[-:]/g, "");
+    this.run = `${began.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
+    this.date = began.slice(0, 8);
+    this.set = `${this.date}-${this.run}`;
+    this.pages = pages ?? new RunPages(this.archive);
     const say = (text: string): void => void this.pages.log.page(text);
-    this.record = new RunRecord(this.archive, this.run, say);
+    this.record = driver.openRecord(this.archive, this.run, say);
     armFaults(settings.lab);
-    this.#watchEngine();
-    this.connections = new Connections(settings.ssh, say);
+    this.#engineWatch = this.#watchEngine();
+    this.connections = driver.connect(settings.ssh, say);
   }
 
   get learnt(): LearntFacts {
@@ -133,15 +175,17 @@ export class Session {
     await requireEngine();
     const masters = withRole(stays, "master");
     if (this.#lock === undefined) this.record.prepare();
-    this.#lock ??= lockAll(
-      Object.entries(masters).map(([name, address]) => this.host(name, address)),
-      this.run,
-    ).then((lock) => {
-      this.connections.guardBy((decided) => lock.guard(decided));
-      // another run may have changed the hosts since we looked at them
-      if (lock.freeFor <= elapsedSince(this.#made) / 1000 + 2) this.forget();
-      return lock;
-    });
+    this.#lock ??= this.driver
+      .lock(
+        Object.entries(masters).map(([name, address]) => this.host(name, address)),
+        this.run,
+      )
+      .then((lock) => {
+        this.connections.guardBy((decided) => lock.guard(decided));
+        // another run may have changed the hosts since we looked at them
+        if (lock.freeFor <= elapsedSince(this.#made) / 1000 + 2) this.forget();
+        return lock;
+      });
     const lock = await this.#lock.catch((error: unknown) => {
       this.#lock = undefined;
       throw error;
@@ -172,8 +216,8 @@ export class Session {
   }
 
   /** The provider of a killed pulumi would stay, and hold the lock, for ever: it ends itself, between two steps. */
-  #watchEngine(): void {
-    setInterval(() => {
+  #watchEngine(): NodeJS.Timeout {
+    return setInterval(() => {
       this.connections.rest(idleSeconds);
       void engineAnswers().then(async (alive) => {
         if (alive || this.#steps > 0) return;
@@ -186,6 +230,7 @@ export class Session {
 
   /** Ends the run, lets the lock go and hangs up. */
   async close(): Promise<void> {
+    clearInterval(this.#engineWatch);
     this.record.end();
     (await this.#lock?.catch(() => undefined))?.release();
     this.#lock = undefined;

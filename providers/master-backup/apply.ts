@@ -28,6 +28,7 @@ import { orDiscard, checkCounts, sealOnHost, storedBackup, parseAnswer } from ".
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { awaitValues } from "../collections.ts";
+import type { LocalProbes } from "../lifecycle/probes.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 
@@ -247,12 +248,13 @@ export function backUp(context: StepContext, step: Step<"backup">): Promise<Back
 
 const archiveManifest = storedFileSchema.extend({ files: z.number() });
 
+export const orLaterBackup = async (record: StoredFile, kind: ArchiveOptions["kind"]): Promise<StoredFile> =>
+  (await successorOfLost(record, kind, archiveManifest)) ?? record;
+
 /** The same records by host, each lost one replaced by a later backup of that host, if there is one. */
 export const withLaterArchives = (
   records: unknown,
   kind: ArchiveOptions["kind"],
-): Promise<Record<string, BackupRecord>> =>
-  awaitValues(
-    (records ?? {}) as Record<string, BackupRecord>,
-    async (record) => (await successorOfLost(record, kind, archiveManifest)) ?? record,
-  );
+  probes: LocalProbes,
+): Promise<Record<string, StoredFile>> =>
+  awaitValues((records ?? {}) as Record<string, StoredFile>, (record) => probes.orLaterBackup(record, kind));

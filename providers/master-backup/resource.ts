@@ -30,10 +30,11 @@ export const masterBackup = {
       ...Object.fromEntries(records.map(({ step, record }) => [step.host, record])),
     },
   }),
-  superseded: async ({ backups }) => ({ backups: await withLaterArchives(backups, "master") }),
-  lost: (outputs) =>
+  superseded: async ({ backups }, probes) => ({ backups: await withLaterArchives(backups, "master", probes) }),
+  lost: (outputs, probes) =>
     lostBackups(
       Object.values((outputs["backups"] ?? {}) as Record<string, BackupRecord>),
       "a fresh set of every master",
+      probes,
     ),
 } satisfies ResourceKind;

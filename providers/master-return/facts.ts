@@ -1,5 +1,6 @@
 /** What is read for masters that come back, besides the facts of every look. */
 import type { FileFacts, Unknown } from "../openshift/host/facts.ts";
+import type { MasterFacts } from "../openshift/master/facts.ts";
 import type { MachineLacks } from "./new-machine/needs.ts";
 
 /** Credentials that were destroyed on a host, and that an archive on this machine holds. */
@@ -12,7 +13,7 @@ export interface ArchivedCredentials {
 }
 
 /** The copies that earlier runs kept on a host, as far as they name a master that comes back. */
-interface KeptTexts {
+export interface KeptTexts {
   /** By the path of the file, the newest first. */
   readonly texts: Readonly<Record<string, readonly string[]>>;
 }
@@ -27,6 +28,12 @@ export interface MasterArchive {
   /** Why newer archives are not taken. */
   readonly passedOver: readonly string[];
   readonly lacks: MachineLacks;
+}
+
+export interface MachineSeen {
+  readonly archive: MasterArchive | Unknown;
+  /** As they are once the archive is put back; without one, as they are. */
+  readonly facts: MasterFacts;
 }
 
 export interface ReturnFacts {

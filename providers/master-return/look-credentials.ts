@@ -1,7 +1,7 @@
 /** Which credentials a retired master lacks, and their contents in its newest whole archive. */
 import { join } from "node:path";
-import type { LookAccess } from "../change/look-access.ts";
 import type { ReturningMaster } from "../change/world.ts";
+import type { ProbeContext } from "../lifecycle/probes.ts";
 import { type Unknown, fileFromBytes } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { askHost } from "../remote/host/host.ts";
@@ -22,7 +22,7 @@ const essentials = [
 
 /** Undefined where it lacks nothing that it needs or that can be had. Never throws. */
 export async function lookAtCredentials(
-  session: LookAccess,
+  session: ProbeContext,
   name: string,
   { address, machine, roles }: ReturningMaster,
 ): Promise<ArchivedCredentials | Unknown | undefined> {
@@ -60,7 +60,7 @@ export async function lookAtCredentials(
 
 /** The list of credentials has no links, which serve as well. */
 async function absentAmong(
-  session: LookAccess,
+  session: ProbeContext,
   { name, address }: { readonly name: string; readonly address: string },
   paths: readonly string[],
 ): Promise<readonly string[]> {

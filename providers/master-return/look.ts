@@ -2,21 +2,19 @@
 import type { LookAccess } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys, mapValues } from "../collections.ts";
-import { ifReachable, isReachable, partText } from "../openshift/host/facts.ts";
+import { type Unknown, ifReachable, isReachable, partText } from "../openshift/host/facts.ts";
 import { answerPartsInOrder, largestFile, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { addressesOf, withRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
-import { askHost } from "../remote/host/host.ts";
+import { type RemoteHost, askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { hostPatterns } from "../retirement-report/leftovers/words.ts";
 import { haproxiesIn } from "../settings.ts";
 import { sh } from "../text/quote.ts";
-import type { ReturnFacts } from "./facts.ts";
-import { lookAtCredentials } from "./look-credentials.ts";
+import type { KeptTexts, ReturnFacts } from "./facts.ts";
 import { hasApiManifest, isEmptyMachine } from "./new-machine/files.ts";
-import { lookAtNewMachine } from "./new-machine/look.ts";
 import { isNodeRestored } from "./plan-host.ts";
 
 /** Different copies of one file that are read, and hosts that are asked at the same time. */
@@ -37,10 +35,11 @@ export async function lookForReturn(session: LookAccess, world: World, change: C
     returns,
     (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
   );
+  const { probes } = session.driver;
   const [kept, credentials, machines] = await Promise.all([
     lookAtKeptTexts(session, world, change),
-    awaitValues(out, (master, name) => lookAtCredentials(session, name, master)),
-    awaitValues(empty, ({ host, facts }) => lookAtNewMachine(session, host, facts)),
+    awaitValues(out, (master, name) => probes.missingCredentials(session, name, master)),
+    awaitValues(empty, ({ host, facts }) => probes.newMachine(session, host, facts)),
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
@@ -61,14 +60,20 @@ async function lookAtKeptTexts(session: LookAccess, world: World, change: Change
   const kept: Record<string, ReturnFacts["kept"][string]> = {};
   await runConcurrently(Object.entries(hosts), askedAtOnce, async ([name, address]) => {
     const paths = editedPaths(name, world);
-    if (paths.length === 0) return;
-    const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
-    const answer = await askHost(session.host(name, address), keptTextsProbe(paths, words), options, (stdout) => ({
-      texts: keptTexts(stdout, paths),
-    }));
-    kept[name] = isReachable(answer) ? answer : { unknown: answer.unreachable };
+    if (paths.length > 0) kept[name] = await session.driver.probes.keptTexts(session.host(name, address), paths, words);
   });
   return kept;
+}
+
+export async function probeKeptTexts(
+  host: RemoteHost,
+  paths: readonly string[],
+  pattern: string,
+): Promise<KeptTexts | Unknown> {
+  const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
+  const parse = (stdout: string): KeptTexts => ({ texts: keptTexts(stdout, paths) });
+  const answer = await askHost(host, keptTextsProbe(paths, pattern), options, parse);
+  return isReachable(answer) ? answer : { unknown: answer.unreachable };
 }
 
 function editedPaths(name: string, { hosts, balancers, nodes }: World): string[] {

@@ -10,7 +10,7 @@ import type { RemoteHost } from "../remote/host/host.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type BudgetFacts, budgetFacts, budgetProbe, largestAnswer } from "./disruption-budgets.ts";
 import { isEvictable, isFinished } from "./drain-rehearsal.ts";
-import { volumeFacts, volumeProbe } from "./stored-volumes.ts";
+import { type StoredVolume, volumeFacts, volumeProbe } from "./stored-volumes.ts";
 
 /** Never throws: what could not be asked is `unknown`, with the reason. */
 export async function askForBudgets(
@@ -46,7 +46,7 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
   if (nodes.length === 0) return {};
   let budgets: BudgetFacts | Unknown = { unknown: "no master to ask" };
   for (const [name, address] of Object.entries(withRole(change.stays, "master"))) {
-    budgets = await askForBudgets(session.host(name, address), nodes, change, jobs);
+    budgets = await session.driver.probes.budgets(session.host(name, address), nodes, change, jobs);
     if (!("unknown" in budgets)) break;
   }
   return { budgets };
@@ -64,16 +64,23 @@ export async function lookAtVolumes(session: LookAccess, world: World, change: C
   });
   const [through] = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
   if (Object.keys(hosts).length === 0 || through === undefined) return {};
+  return { volumes: await session.driver.probes.volumes(session.host(...through), hosts) };
+}
+
+export async function probeVolumes(
+  host: RemoteHost,
+  hosts: Readonly<Record<string, readonly string[]>>,
+): Promise<readonly StoredVolume[] | Unknown> {
   try {
-    const { stdout } = await session.host(...through).ask(volumeProbe([...new Set(Object.values(hosts).flat())]), {
+    const { stdout } = await host.ask(volumeProbe([...new Set(Object.values(hosts).flat())]), {
       what: "asking for the cluster's volumes",
       deadline: 60,
       limit: 2 * largestAnswer,
       ok: "any",
     });
-    return { volumes: volumeFacts(stdout, hosts) };
+    return volumeFacts(stdout, hosts);
   } catch (error) {
-    return { volumes: { unknown: messageOf(error) } };
+    return { unknown: messageOf(error) };
   }
 }
 

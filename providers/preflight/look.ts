@@ -27,13 +27,16 @@ async function lookAtKeptFiles(session: LookAccess, world: World) {
       ? [{ name, address: entry.address, paths: facts.config.files.map(({ path }) => path) }]
       : [];
   });
-  const question = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * largestFile };
   const answers = balancers.map(async ({ name, address, paths }) => {
-    const host = session.host(name, address);
-    const kept = await askHost(host, keptProbe(paths), question, keptFacts);
-    return [name, "unreachable" in kept ? [] : await addWhoLeft(host, kept)] as const;
+    return [name, await session.driver.probes.keptBalancerFiles(session.host(name, address), paths)] as const;
   });
   return Object.fromEntries(await Promise.all(answers));
+}
+
+export async function probeKeptFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]> {
+  const options = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * largestFile };
+  const kept = await askHost(host, keptProbe(paths), options, keptFacts);
+  return "unreachable" in kept ? [] : addWhoLeft(host, kept);
 }
 
 /** Bytes of a run's lines in a load balancer's journal that are read. */

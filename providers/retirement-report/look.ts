@@ -2,6 +2,7 @@
 import type { LookAccess } from "../change/look-access.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
+import type { Probes, SearchedHost } from "../lifecycle/probes.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { addressesOf, withRole } from "../openshift/host/roles.ts";
@@ -11,6 +12,7 @@ import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { leavingPatterns } from "./findings.ts";
 import { clusterLeftovers, clusterLeftoversScript } from "./leftovers/cluster.ts";
 import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host-files.ts";
+import type { HostPatterns } from "./leftovers/words.ts";
 
 /** Hosts that are asked at the same time: there may be hundreds of nodes. */
 const atOnce = 20;
@@ -19,26 +21,23 @@ const atOnce = 20;
 export async function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const looked = leavingPatterns(world, change);
   if (looked.length === 0) return {};
-  const names = looked.map(({ name }) => name);
-  const words = looked.map((host) => host.words);
   const hostFacts: Readonly<Record<string, Reached | Unreachable | undefined>> = {
     ...world.nodes,
     ...world.balancers,
     ...world.hosts,
   };
-  const script = hostLeftoversScript(words);
   // a node asks the control plane, and nothing of another node
-  const isForNodes = names.every((name) => isLeavingNode(name, change));
+  const isForNodes = looked.every(({ name }) => isLeavingNode(name, change));
   const searched = isForNodes ? withRole(change.stays, "master", "etcd", "balancer") : addressesOf(change.stays);
   const answers = runConcurrently(Object.entries(searched), atOnce, async ([name, address]) => {
     const facts = hostFacts[name];
     // it has just been tried: another time-out would tell nothing new
     const answer = isReachable(facts)
-      ? await askHost(session.host(name, address), script, looking(30), (stdout) => hostLeftovers(stdout, names))
+      ? await session.driver.probes.hostLeftovers(session.host(name, address), looked)
       : { unreachable: facts?.unreachable ?? "it was not looked at" };
     return [name, answer] as const;
   });
-  const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, names, words)]);
+  const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, looked)]);
   return { leftovers: { hosts: Object.fromEntries(hosts), cluster } };
 }
 
@@ -50,23 +49,34 @@ const looking = (deadline: number) => ({
   limit: 2 ** 20,
 });
 
+const namesOf = (hosts: readonly SearchedHost[]): string[] => hosts.map(({ name }) => name);
+const patternsOf = (hosts: readonly SearchedHost[]): HostPatterns[] => hosts.map(({ words }) => words);
+
+export const probeHostLeftovers: Probes["hostLeftovers"] = (host, retiring) =>
+  askHost(host, hostLeftoversScript(patternsOf(retiring)), looking(30), (stdout) =>
+    hostLeftovers(stdout, namesOf(retiring)),
+  );
+
+export const probeClusterLeftovers: Probes["clusterLeftovers"] = (host, retiring) =>
+  askHost(host, clusterLeftoversScript(patternsOf(retiring)), looking(90), (stdout) =>
+    clusterLeftovers(stdout, namesOf(retiring)),
+  );
+
 /** Through a master that stays and answers; a second one is asked when the first cannot tell all. */
 async function askCluster(
   session: LookAccess,
   world: World,
   change: Change,
-  names: readonly string[],
-  words: Parameters<typeof clusterLeftoversScript>[0],
+  retiring: readonly SearchedHost[],
 ): Promise<Leftovers["cluster"]> {
   const { cluster } = world;
   const silent = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // it has just been tried: each of many questions would wait for its own time-out
   if (silent !== undefined) return { unreachable: silent };
-  const script = clusterLeftoversScript(words);
   const through = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
   let last: Leftovers["cluster"] = { unreachable: "no master to ask" };
   for (const [name, address] of through.slice(0, 2)) {
-    last = await askHost(session.host(name, address), script, looking(90), (stdout) => clusterLeftovers(stdout, names));
+    last = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
     if (isReachable(last) && last.unknown.length === 0) return last;
   }
   return last;

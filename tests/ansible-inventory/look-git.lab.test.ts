@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { replaceInventoryFile } from "../../providers/ansible-inventory/apply.ts";
-import { askWorkTree, readKeptCopies } from "../../providers/ansible-inventory/look-git.ts";
+import { askGit, askWorkTree, readKeptCopies } from "../../providers/ansible-inventory/look-git.ts";
 import { missingMasters } from "../../providers/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
@@ -15,7 +15,7 @@ import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { addressesOf, asNodes } from "../../providers/openshift/host/roles.ts";
-import { inventoryFacts, inventoryProbe } from "../../providers/openshift/inventory/facts.ts";
+import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../providers/openshift/inventory/facts.ts";
 import { commitScript } from "../../providers/openshift/inventory/git.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { inventoryText, master, removalPlanOf } from "../change/world.ts";
@@ -53,7 +53,8 @@ async function lookAtWorkTree(wanted: Change): Promise<World> {
   const facts = inventoryFacts(stdout, path);
   assert.ok(!("unreachable" in facts));
   const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
-  return { ...world, ...(await askWorkTree({ ...world, inventory }, wanted, home)) };
+  const probes = { git: (facts: InventoryFacts) => askGit(facts, home), inventoryCopies: readKeptCopies };
+  return { ...world, ...(await askWorkTree({ ...world, inventory }, wanted, probes)) };
 }
 async function planInTree(commit = true, wanted = change): Promise<Step[]> {
   const asked = withCommitSetting(commit, wanted);

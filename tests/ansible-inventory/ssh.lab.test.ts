@@ -26,6 +26,7 @@ import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts"
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change } from "../../providers/change/world.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import {
   type InventoryFacts,
@@ -138,7 +139,7 @@ describe("a folder of inventories on another host", () => {
       /^admin\.example\.com: .*group_vars\/OSEv3\.yml names a host that leaves \(line 2\)/m,
     );
     // git is asked on this machine only
-    assert.deepEqual(await askWorkTree({ ...world, inventory: facts }, changeThere(removing)), {});
+    assert.deepEqual(await askWorkTree({ ...world, inventory: facts }, changeThere(removing), sshDriver.probes), {});
   });
 
   it("each file is edited, with its owner and mode; copies are bounded; the link stays; twice is once", async () => {

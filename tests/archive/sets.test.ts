@@ -11,6 +11,7 @@ import { drillBackups } from "../../providers/backup-drill/apply-drill.ts";
 import { keepDrill, lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
 import { openProvedBackup, proveBackup } from "../../providers/backup-drill/look-set.ts";
 import { etcdSnapshot } from "../../providers/etcd-snapshot/resource.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { masterBackup } from "../../providers/master-backup/resource.ts";
 import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
 
@@ -107,6 +108,8 @@ test("a file without its manifest, and one that is no archive, fail the drill be
   assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
 });
 
+const { probes } = sshDriver;
+
 test("a later verified archive of the same host stands for a lost one, and nothing else does", async () => {
   taken("master", "m0", 1);
   const outputs = { backups: { m0: taken("master", "m0", 2) } };
@@ -114,12 +117,12 @@ test("a later verified archive of the same host stands for a lost one, and nothi
   writeFileSync(altered.archive, "x".repeat(altered.bytes));
   taken("master", "m1", 5);
   taken("etcd-config", "m0", 5);
-  assert.deepEqual(await masterBackup.superseded(outputs), outputs);
+  assert.deepEqual(await masterBackup.superseded(outputs, probes), outputs);
   rmSync(outputs.backups.m0.archive);
-  assert.deepEqual(await masterBackup.superseded(outputs), { backups: { m0: later } });
+  assert.deepEqual(await masterBackup.superseded(outputs, probes), { backups: { m0: later } });
   rmSync(later.archive);
   assert.match(
-    (await masterBackup.lost(await masterBackup.superseded(outputs))).join(),
+    (await masterBackup.lost(await masterBackup.superseded(outputs, probes), probes)).join(),
     /20260102-\S+\.tar\.gz is gone/,
   );
 });
@@ -128,7 +131,7 @@ test("a later snapshot of any member stands for a lost one", async () => {
   const outputs = { snapshot: taken("etcd-snapshot", "m0", 1), configs: {} };
   const later = taken("etcd-snapshot", "m1", 2);
   rmSync(outputs.snapshot.archive);
-  assert.deepEqual(await etcdSnapshot.superseded(outputs), { snapshot: later, configs: {} });
+  assert.deepEqual(await etcdSnapshot.superseded(outputs, probes), { snapshot: later, configs: {} });
 });
 
 test("a master's backup is as old as the newest complete set with a verified archive of it", async () => {

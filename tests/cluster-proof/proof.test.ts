@@ -24,7 +24,7 @@ const leaseObject = (name: string, at = secondsSinceStart()): string =>
   `${name}|${JSON.stringify({ holderIdentity: master(0), renewTime: time(at) })}\n`;
 
 /** The cluster as it answers; a test changes one thing of it. */
-class Cluster {
+class FakeCluster {
   node: (name: string) => string = (name) => `${name}|True|${beat()}|kubelet is posting ready status|\n`;
   names: readonly string[] = clusterNodes;
   pending = "";
@@ -73,10 +73,10 @@ class Cluster {
     return troubles;
   }
 }
-let cluster: Cluster;
+let cluster: FakeCluster;
 beforeEach(() => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: begun });
-  cluster = new Cluster();
+  cluster = new FakeCluster();
 });
 afterEach(() => mock.timers.reset());
 

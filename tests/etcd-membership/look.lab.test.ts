@@ -11,6 +11,7 @@ import { after, before, describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";
 import { surveyMembers, surveyThrough } from "../../providers/etcd-membership/look.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { parseEndpointStatus } from "../../providers/openshift/etcd/answers.ts";
 import {
   type MemberAddress,
@@ -236,7 +237,7 @@ describe("the part of the world", () => {
         ? Promise.reject(new Error(`${name} does not answer`))
         : Promise.resolve({ code: 0, stdout: answer(script), stderr: "", took: 1 });
     };
-    const session = { host: (name: string, address: string) => ({ name, address, ask: ask(name) }) };
+    const session = { driver: sshDriver, host: (name: string, address: string) => ({ name, address, ask: ask(name) }) };
     return { session: session as unknown as Session, scripts };
   };
   const first = master(0);

@@ -8,6 +8,7 @@ import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { planMembership } from "../../providers/etcd-membership/plan.ts";
 import { applyStep } from "../../providers/lifecycle/apply-carry-out.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { masterFacts } from "../../providers/openshift/master/facts.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../providers/remote/host/host.ts";
@@ -210,6 +211,7 @@ export class PlayedEtcd {
   context(): StepContext {
     const session = {
       run: "run",
+      driver: sshDriver,
       forget: () => undefined,
       step: (work: () => Promise<unknown>) => work(),
       permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),

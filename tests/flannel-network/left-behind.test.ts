@@ -12,6 +12,7 @@ import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { nodeFacts } from "../../providers/openshift/master/facts.ts";
 import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
@@ -40,6 +41,7 @@ class FlannelHosts {
   readonly nodes: Record<string, string>;
   readonly settings;
   readonly run = "run";
+  readonly driver = sshDriver;
   readonly connections = noConnections();
   readonly pages = new RunPages("/nonexistent");
   readonly interruption = new Interruption(

@@ -1,6 +1,7 @@
 /** The real looks, at hosts that a function plays. */
 import type { LookAccess } from "../../providers/change/look-access.ts";
 import { CachedLooks } from "../../providers/lifecycle/look.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import type { Settings } from "../../providers/settings.ts";
 
@@ -11,6 +12,7 @@ export function playedLooks(
 ): { access: LookAccess; looks: CachedLooks } {
   const access: LookAccess = {
     settings,
+    driver: sshDriver,
     archive: "/nonexistent",
     encryption: () => Promise.resolve(undefined),
     once: (_name, work) => work(),

@@ -9,6 +9,7 @@ import type { ChangedFacts } from "../../providers/lifecycle/look.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
 import type { Change, ExtraFacts } from "../../providers/change/world.ts";
 import { planFlannel } from "../../providers/flannel-network/plan.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { asMasters, asNodes, withRole } from "../../providers/openshift/host/roles.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { type RecordEntry } from "../../providers/remote/record/entries.ts";
@@ -68,9 +69,9 @@ class PlayedSession {
       settings,
       removals: removalPlansFor(settings),
     };
-    this.session = new Session(settings);
-    this.session.host = (name) =>
-      ({ name, ask: () => this.#answer(name), hold: () => this.#hold(name) }) as unknown as RemoteHost;
+    this.session = new Session(settings, sshDriver);
+    this.session.host = (name, address) =>
+      ({ name, address, ask: () => this.#answer(name), hold: () => this.#hold(name) }) as unknown as RemoteHost;
   }
   #hold(name: string): Promise<object> {
     return Promise.resolve({ line: this.lockLine(name), lost: new Promise(() => undefined), release: () => undefined });
@@ -298,13 +299,13 @@ describe("the permit to change something", () => {
       .map((line) => JSON.parse(line) as RecordEntry);
   /** The locks that were asked for, with what the transcript held then. */
   const permitted = (line = "locked") => {
-    const session = new Session(checkSettings({ ...settingsWith(four), backup: { archive } }));
+    const session = new Session(checkSettings({ ...settingsWith(four), backup: { archive } }), sshDriver);
     const asked: string[] = [];
     const hold = () => {
       asked.push(readFileSync(transcript, "utf8"));
       return Promise.resolve({ line, lost: new Promise(() => undefined), release: () => undefined });
     };
-    session.host = (name) => ({ name, hold }) as unknown as RemoteHost;
+    session.host = (name, address) => ({ name, address, hold }) as unknown as RemoteHost;
     const { [m3]: address = "", ...survivors } = four;
     return {
       session,

@@ -1,5 +1,6 @@
 /** For sessions that are no sessions: nothing is written down, and no journal waits. */
 import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import type { RunRecord } from "../../providers/remote/record/run-record.ts";
 
 export type Unrecorded = Pick<RunRecord, "step" | "ended" | "leftBehind" | "readBack" | "require">;
@@ -28,6 +29,7 @@ export function toldRecord(messages: string[]): Unrecorded {
 
 /** They learn as a session does. */
 export class Learning {
+  readonly driver = sshDriver;
   learnt: LearntFacts = nothingLearnt;
   learn(more: Partial<LearntFacts>): void {
     this.learnt = { ...this.learnt, ...more };

@@ -7,6 +7,7 @@ import type { Change } from "../../providers/change/world.ts";
 import { filterKeys } from "../../providers/collections.ts";
 import { carryOutSteps } from "../../providers/lifecycle/apply-carry-out.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { planDrain } from "../../providers/node-drain/plan.ts";
 import { asNodes } from "../../providers/openshift/host/roles.ts";
 import type { CommandOptions } from "../../providers/remote/host/host.ts";
@@ -81,6 +82,7 @@ class PlayedNodes {
       step: (work: () => Promise<unknown>) => work(),
       record: { require: nothing, step: (_place: unknown, _step: unknown, work: () => Promise<unknown>) => work() },
       host: (name: string) => ({ name, ask: run, run }),
+      driver: sshDriver,
     } as unknown as Session;
     const steps = planDrain(worldWithWorkers(), withLeavingNodes(change));
     return carryOutSteps(

@@ -11,6 +11,7 @@ import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
 import { removalPlansFor } from "../../providers/chain.ts";
 import { keptFacts, keptProbe } from "../../providers/change/undeclared-facts.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
+import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { nodeDrain } from "../../providers/node-drain/resource.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
@@ -86,7 +87,7 @@ const notReady = (nodes: Given | undefined): Given => [
 ];
 
 /** A session on a cluster of four, of which three are declared. */
-class Cluster {
+class FakeCluster {
   readonly session: Session;
   asked: [name: string, address: string][] = [];
   /** Whether the fourth has been taken out of the pools, its API is off, and its member is gone. */
@@ -99,9 +100,9 @@ class Cluster {
 
   constructor() {
     const settings = checkSettings({ ...settingsWith(three), nodes: {}, inventory: { path: inventoryPath } });
-    this.session = new Session(settings);
+    this.session = new Session(settings, sshDriver);
     this.session.host = (name, address) =>
-      ({ name, ask: (script: string) => this.#answer(name, address, script) }) as unknown as RemoteHost;
+      ({ name, address, ask: (script: string) => this.#answer(name, address, script) }) as unknown as RemoteHost;
   }
   #answer(name: string, address: string, script: string) {
     this.asked.push([name, address]);
@@ -132,13 +133,13 @@ class Cluster {
 
 type Checked = { inputs: Record<string, unknown>; failures?: { reason: string }[] };
 let printedLines: string[] = [];
-let cluster: Cluster;
+let cluster: FakeCluster;
 function staged(): void {
   beforeEach(() => {
     writeFileSync(inventoryPath, inventoryText(4));
     printedLines = [];
     mock.method(console, "log", (line: string) => printedLines.push(line));
-    cluster = new Cluster();
+    cluster = new FakeCluster();
   });
   afterEach(() => mock.restoreAll());
 }

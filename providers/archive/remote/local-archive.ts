@@ -16,11 +16,13 @@ export interface StoredFile {
   stored?: { sha256: string; bytes: number };
 }
 
+export type ArchiveState = "there" | "gone" | "altered";
+
 /**
  * Whether an archive is still what was recorded (sha256 up to 256 MiB, above that the size).
  * @throws what the file system says when it cannot be read for another reason than its absence
  */
-export async function archiveState(record: StoredFile): Promise<"there" | "gone" | "altered"> {
+export async function archiveState(record: StoredFile): Promise<ArchiveState> {
   const { sha256, bytes } = record.stored ?? record;
   const stats = await lstat(record.archive).catch((error: unknown) => {
     if (error instanceof Error && "code" in error && ["ENOENT", "ENOTDIR"].includes(String(error.code)))
@@ -48,8 +50,14 @@ export async function isUnaltered(candidate: Readonly<StoredFile>, trusting = tr
 }
 
 /** The recorded files that are gone or altered, one line each. */
-export async function lostBackups(records: readonly StoredFile[], remedy: string): Promise<string[]> {
-  const states = await Promise.all(records.map(async (record) => ({ record, state: await archiveState(record) })));
+export async function lostBackups(
+  records: readonly StoredFile[],
+  remedy: string,
+  probes: { archiveState: typeof archiveState },
+): Promise<string[]> {
+  const states = await Promise.all(
+    records.map(async (record) => ({ record, state: await probes.archiveState(record) })),
+  );
   return states
     .filter(({ state }) => state !== "there")
     .map(({ record, state }) => `${record.archive} is ${state}: \`up\` takes ${remedy}`);

@@ -1,15 +1,15 @@
 /** Finds the archive for an empty machine, and asks the machine whether it has what that archive needs. */
 import { join } from "node:path";
 import type { ArchiveEntry } from "../../archive/archive-entries.ts";
-import type { LookAccess } from "../../change/look-access.ts";
-import { type Unknown, fileFromBytes, isReachable } from "../../openshift/host/facts.ts";
+import type { ProbeContext } from "../../lifecycle/probes.ts";
+import { fileFromBytes, isReachable } from "../../openshift/host/facts.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { imagesOf } from "../../openshift/master/pod-mounts.ts";
 import { type RemoteHost, askHost } from "../../remote/host/host.ts";
 import { lookAtFiles } from "../../restore/apply.ts";
 import { type FileDifference, compareFiles } from "../../restore/compare.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
-import type { MasterArchive } from "../facts.ts";
+import type { MachineSeen } from "../facts.ts";
 import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../look-archives.ts";
 import {
   type EntriesToRestore,
@@ -25,15 +25,9 @@ import {
 } from "./files.ts";
 import { machineLacks, machineProbe } from "./needs.ts";
 
-export interface MachineSeen {
-  readonly archive: MasterArchive | Unknown;
-  /** As they are once the archive is put back; without one, as they are. */
-  readonly facts: MasterFacts;
-}
-
 /** Never throws. */
 export async function lookAtNewMachine(
-  session: LookAccess,
+  session: ProbeContext,
   host: RemoteHost,
   facts: MasterFacts,
 ): Promise<MachineSeen> {
@@ -61,7 +55,7 @@ export async function lookAtNewMachine(
  * By the master's name, since its machine may have changed more than once. One that is damaged is passed over.
  * @throws Refusal when there is none, or the newest is encrypted and cannot be opened
  */
-async function newestWholeArchive({ archive: all, settings }: LookAccess, name: string) {
+async function newestWholeArchive({ archive: all, settings }: ProbeContext, name: string) {
   const folder = join(all, name);
   const passedOver: string[] = [];
   for (const { archive, listed } of await archivesOfMaster(folder)) {

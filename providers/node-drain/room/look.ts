@@ -8,7 +8,7 @@ import { withRole } from "../../openshift/host/roles.ts";
 import { askHost, type RemoteHost } from "../../remote/host/host.ts";
 import { isEvictable } from "../drain-rehearsal.ts";
 import { roomFacts, type RoomFacts } from "./facts.ts";
-import { allPodsSeconds, roomProbe } from "./probe.ts";
+import { allPodsSeconds } from "./probe.ts";
 
 /** Bytes of an answer that are taken, as base64: enough for 100,000 pods. */
 const largestRoomAnswer = 2 ** 27;
@@ -27,5 +27,5 @@ export async function lookAtRoom(session: LookAccess, world: World, change: Chan
   const matters = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
   if (through === undefined || cluster?.nodes.some(matters) !== true) return {};
-  return { room: await askForRoom(session.host(...through), roomProbe()) };
+  return { room: await session.driver.probes.capacity(session.host(...through)) };
 }

@@ -1,0 +1,132 @@
+/** Every fact that a run collects, as one interface. The `Driver` of a session implements it. */
+import type { ArchivedAuthority } from "../archive/archived-authority.ts";
+import type { ArchiveState, StoredFile } from "../archive/remote/local-archive.ts";
+import type { KeptFile } from "../change/undeclared-facts.ts";
+import type { LocalFacts, ReturningMaster } from "../change/world.ts";
+import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
+import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
+import type { RoomFacts } from "../node-drain/room/facts.ts";
+import type { StoredVolume } from "../node-drain/stored-volumes.ts";
+import type { ClusterFacts } from "../openshift/cluster/facts.ts";
+import type { MemberAddress, MemberSurvey } from "../openshift/etcd/member-survey.ts";
+import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
+import type { BalancerProbe } from "../openshift/haproxy/probe.ts";
+import type { FileReplacement, Unknown, Unreachable } from "../openshift/host/facts.ts";
+import type { KnownHosts } from "../openshift/host/identity.ts";
+import type { AnsibleAnswer, ExpectedHosts } from "../openshift/inventory/ansible-check.ts";
+import type { InventoryFacts } from "../openshift/inventory/facts.ts";
+import type { InventoryTexts } from "../openshift/inventory/texts.ts";
+import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
+import type { RemoteHost, ScriptRunner } from "../remote/host/host.ts";
+import type { ClusterLeftovers } from "../retirement-report/leftovers/cluster.ts";
+import type { HostLeftovers } from "../retirement-report/leftovers/host-files.ts";
+import type { HostPatterns } from "../retirement-report/leftovers/words.ts";
+import type { Settings } from "../settings.ts";
+
+/** What a probe may use of the session. */
+export interface ProbeContext {
+  readonly settings: Settings;
+  /** The folder of the off-host copies. */
+  readonly archive: string;
+  host(name: string, address: string): RemoteHost;
+  encryption(): Promise<unknown>;
+  once<T>(name: string, work: () => Promise<T>): Promise<T>;
+}
+
+/** Facts about one host. A probe changes nothing, and reports a host that does not answer instead of throwing. */
+export interface HostProbes {
+  /** A master, an etcd host, or a node that is being retired. */
+  master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
+  node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
+  /** @param api set if `probe.api` is neither the configured endpoint nor the usual one */
+  balancer(host: RemoteHost, probe: BalancerProbe, api?: string): Promise<BalancerFacts | Unreachable>;
+  /** The newest copy that an earlier run kept of each of these files on a load balancer. */
+  keptBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]>;
+  /** The copies that earlier runs kept of these files. @param pattern only copies that match it are read */
+  keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
+  /** Files that still refer to the hosts being retired. */
+  hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
+  /** Credentials that a retired master lacks, and the archive that has them. */
+  missingCredentials(
+    context: ProbeContext,
+    name: string,
+    master: ReturningMaster,
+  ): Promise<ArchivedCredentials | Unknown | undefined>;
+  /** The archive for an empty machine, and the facts that the machine has once it is restored. */
+  newMachine(context: ProbeContext, host: RemoteHost, facts: MasterFacts): Promise<MachineSeen>;
+}
+
+export interface SearchedHost {
+  readonly name: string;
+  readonly words: HostPatterns;
+}
+
+/** Facts about the cluster, queried through one host. */
+export interface ClusterProbes {
+  /** @param nodes hosts whose pods are listed */
+  cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
+  /** @param jobs also lists the unfinished Jobs */
+  budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<BudgetFacts | Unknown>;
+  /** @param hosts every name and address of each host being retired */
+  volumes(
+    host: RemoteHost,
+    hosts: Readonly<Record<string, readonly string[]>>,
+  ): Promise<readonly StoredVolume[] | Unknown>;
+  capacity(host: RemoteHost): Promise<RoomFacts | Unknown>;
+  members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
+  /** Objects that still refer to the hosts being retired. */
+  clusterLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<ClusterLeftovers | Unreachable>;
+}
+
+/** The names of Nodes, where they differ from the declared ones. */
+export type NodeNames = Pick<KnownHosts, "called">;
+
+export interface AnsibleCheck {
+  readonly inventory: InventoryFacts;
+  readonly edits: readonly FileReplacement[];
+  readonly expected: ExpectedHosts;
+  /** Earlier answers of this run; the new one is added. */
+  readonly known: Map<string, string>;
+}
+
+export interface InventoryProbes {
+  /**
+   * @param pattern is searched for in the vars files
+   * @param earlier texts that need not be parsed again if they are unchanged
+   */
+  inventory(
+    machine: ScriptRunner,
+    path: string,
+    pattern: string,
+    earlier?: InventoryTexts,
+  ): Promise<InventoryFacts | Unreachable>;
+  /** Adds the copies that earlier runs kept. */
+  inventoryCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts>;
+  /** Adds the state of a local inventory in git. */
+  git(facts: InventoryFacts): Promise<InventoryFacts>;
+  /** Whether `ansible-inventory` agrees with a planned edit. @throws RemoteError if the machine does not answer */
+  ansible(machine: ScriptRunner, check: AnsibleCheck): Promise<AnsibleAnswer>;
+}
+
+/** Facts about the machine that runs pulumi, and about the backups on it. */
+export interface LocalProbes {
+  local(context: ProbeContext): Promise<LocalFacts>;
+  /** A host's verified archives that hold a CA, the newest first. */
+  archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]>;
+  archiveState(file: StoredFile): Promise<ArchiveState>;
+  /** The record itself if its file is intact; otherwise a later backup of the same host, if there is one. */
+  orLaterBackup(record: StoredFile, kind: "master" | "etcd-config"): Promise<StoredFile>;
+  orLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
+}
+
+export interface StoredSnapshot extends StoredFile {
+  readonly v2: StoredFile | null;
+}
+
+export type Probes = HostProbes & ClusterProbes & InventoryProbes & LocalProbes;
+
+export interface Clock {
+  /** Milliseconds since the epoch. */
+  now(): number;
+  sleep(seconds: number): Promise<void>;
+}

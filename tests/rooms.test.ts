@@ -6,7 +6,7 @@ import { test } from "node:test";
 import ts from "typescript";
 
 const root = join(import.meta.dirname, "..");
-const folders = ["providers", "components", "commands", "scripts", "tools", "lab", "bench", "tests"];
+const folders = ["providers", "components", "commands", "scripts", "tools", "lab", "simulator", "bench", "tests"];
 
 /** Who → whom it imports. */
 type Graph = ReadonlyMap<string, readonly string[]>;

@@ -16,7 +16,7 @@ import { watchVerdict } from "./verdict.ts";
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
 const execArgv = ["--max-semi-space-size=64"];
 /** After this time, the tests of a process are taken to hang. */
-const timeout = 15 * 60_000;
+const timeout = 30 * 60_000;
 
 interface GroupResult {
   readonly passed: number;
@@ -50,7 +50,7 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
 const groups = [
   ["preflight"],
   ["openshift"],
-  ["lifecycle"],
+  ["simulation", "search"],
   ["commands"],
   ["archive", "remote", "scripts", "text", "tools"],
 ];
@@ -60,6 +60,10 @@ function processOf(file: string): string {
   if (readFileSync(file, "utf8").includes("runtime.setMocks(")) return file;
   return groups.find((folders) => folders.includes(file.split("/")[1] ?? ""))?.join(", ") ?? "other folders";
 }
+
+/** A rough measure: a file of stories on the simulated cluster takes as long as ten others. */
+const workIn = (files: readonly string[]): number =>
+  sumOf(files, (file) => (file.startsWith("tests/simulation/") ? 10 : 1));
 
 /** The hosts run Linux, and their scripts use GNU options and /proc. */
 function withoutLinuxOnly(files: readonly string[]): readonly string[] {
@@ -74,8 +78,10 @@ function withoutLinuxOnly(files: readonly string[]): readonly string[] {
 export async function runQuickTests(selection: TestSelection, verbose = false): Promise<boolean> {
   const started = Date.now();
   const path = process.env["PATH"];
-  // The largest groups start first, so that no processor is idle at the end.
-  const queue = [...groupBy(withoutLinuxOnly(selection.files), processOf)].sort(([, a], [, b]) => b.length - a.length);
+  // The groups with the most work start first, so that no processor is idle at the end.
+  const queue = [...groupBy(withoutLinuxOnly(selection.files), processOf)].sort(
+    ([, a], [, b]) => workIn(b) - workIn(a),
+  );
   const durations = new Map<string, number>();
   const results: GroupResult[] = [];
   const work = async (): Promise<void> => {

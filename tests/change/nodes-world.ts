@@ -23,9 +23,6 @@ export const workerAddresses: HostAddresses = Object.fromEntries(
   ["infra-0", "infra-1", "node-1", "node-2", "node-3", "node-4"].map((name, n) => [name, `192.168.55.${40 + n}`]),
 );
 
-export const workerLines = (...without: readonly string[]): Record<string, { address: string }> =>
-  mapValues(workerAddresses, (address, name) => (without.includes(name) ? undefined : { address }));
-
 const roleOf = (name: string): Map<string, string> => new Map([["role", name.replace(/-\d+$/, "")]]);
 
 export const roomNode = (name: string, more: Partial<RoomNode> = {}): RoomNode => ({
@@ -97,7 +94,7 @@ export function withWorkloads(world: World, pods: readonly RoomPod[], budgets: r
   };
 }
 
-export const workerCreated = 1_600_000_000;
+const workerCreated = 1_600_000_000;
 
 const routerPools = ["router80", "router443"].map((backend) => ({
   backend,

@@ -17,8 +17,6 @@ import {
   type FileFacts,
   type FileReplacement,
   type HostAddresses,
-  type Unknown,
-  ifReachable,
   isReachable,
 } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
@@ -574,12 +572,7 @@ export function swap(text: string, from: string, to: string): string {
   return text.replace(from, to);
 }
 
-function written(before: World, host: string, edit: FileReplacement): World {
-  const { kept = {}, credentials = {} } = before.forReturn ?? {};
-  const texts = ifKnown(kept[host])?.texts ?? {};
-  const { path, text } = edit.before;
-  const copies = { texts: { ...texts, [path]: [text, ...(texts[path] ?? [])] } };
-  const world = { ...before, forReturn: { credentials, kept: { ...kept, [host]: copies } } };
+function written(world: World, host: string, edit: FileReplacement): World {
   const file = fileFactsOf(edit.before.path, edit.after);
   if (host in world.nodes)
     return withNode(world, host, ({ flanneld }) => ({
@@ -627,89 +620,12 @@ const withEtcdOff = (world: World, host: string): World =>
     etcdSeen: "nothing listens on port 2379",
   }));
 
-const joinedMemberId = "1234567890abcdef";
-
-function joined(world: World, { host, joining, through }: Step<"join-member">): World {
-  const added = withEtcd(world, ({ members }) => {
-    const [like] = members;
-    const unused = members.some(({ id }) => id === joinedMemberId) ? "fedcba0987654321" : joinedMemberId;
-    const id = members.find(({ peerURLs }) => peerURLs.join() === joining.peerURLs.join())?.id ?? unused;
-    const member = like && { ...like, id, name: joining.name, peerURLs: [...joining.peerURLs], started: true };
-    return { members: [...members.filter((other) => other.id !== id), ...(member ? [member] : [])] };
-  });
-  const other = added.hosts[through];
-  return withMaster(added, host, ({ pods, disabledPods, listeners }) => ({
-    pods: [...new Set([...pods, "etcd.yaml"])],
-    disabledPods: disabledPods.filter((file) => file !== "etcd.yaml"),
-    listeners: [...listeners, { port: 2379, since: probedAt }],
-    etcdData: true,
-    etcd: isReachable(other) ? other.etcd : undefined,
-  }));
-}
-
-const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
-  facts === undefined || "unknown" in facts ? undefined : facts;
-
-const addressOfMaster = (host: string): string => mastersOf(etcdMemberIds.length)[host] ?? "";
-
-/** The kubelet registers its Node, with its own labels. */
-function withNodeStarted(world: World, name: string): World {
-  const machine = ifReachable(world.hosts[name])?.identity.machineId ?? "";
-  const marks = { labels: ["node-role.kubernetes.io/master=true"], taints: [] };
-  const node = {
-    name,
-    ready: true,
-    unschedulable: false,
-    address: addressOfMaster(name),
-    master: true,
-    created: probedAt,
-    marks,
-  };
-  return withCluster(
-    withMaster(world, name, ({ nodeService }) => ({
-      nodeService: nodeService && { ...nodeService, active: true, enabled: true },
-    })),
-    ({ nodes }) => ({
-      nodes: nodes.some((other) => other.name === name)
-        ? nodes.map((other) =>
-            other.name === name ? { ...other, ready: true, ...(other.machine && { machine }) } : other,
-          )
-        : [...nodes, node],
-    }),
-  );
-}
-
-function withPodOn(world: World, { host, manifest, port }: Step<"enable-manifest">): World {
-  const isApi = manifest === "apiserver.yaml";
-  const on = withMaster(world, host, ({ pods, disabledPods, listeners, readiness }) => ({
-    pods: [...new Set([...pods, manifest])],
-    disabledPods: disabledPods.filter((file) => file !== manifest),
-    listeners: [...listeners, { port, since: probedAt + 60 }],
-    readiness: { ...readiness, ready: readiness.ready || isApi },
-  }));
-  return withCluster(on, ({ endpoints }) => ({
-    endpoints: { ...endpoints, addresses: [...new Set([...endpoints.addresses, addressOfMaster(host)])] },
-  }));
-}
-
-function withNodeRestored(world: World, { node: name, first, last }: Step<"restore-node">): World {
-  const [, returned = ""] = /returned":"(\d+)"/.exec(last.join(" ")) ?? [];
-  const given = (verb: string): string[] =>
-    (first.find((words) => words.includes(verb)) ?? []).filter((word) => word.includes("="));
-  const marks = { labels: given("label"), taints: given("taint") };
-  return withCluster(world, ({ nodes }) => ({
-    nodes: nodes.map((node) => (node.name === name ? { ...node, unschedulable: false, returned, marks } : node)),
-  }));
-}
-
-function withCredentialsBack(world: World, host: string): World {
-  const masterConfig = ifKnown(world.forReturn?.credentials[host])?.masterConfig;
-  const back = withMaster(world, host, ({ files }) => ({ files: { ...files, ...(masterConfig && { masterConfig }) } }));
-  return { ...back, forReturn: { kept: world.forReturn?.kept ?? {}, credentials: {} } };
-}
-
-/** The world once this step, and no later one, is done. */
+/**
+ * The facts that one step of a master's retirement changes, for tests of a single planner on hand-made facts. Whole runs,
+ * and all other operations, are tested on the simulated cluster.
+ */
 export function worldAfter(world: World, step: Step): World {
+  // eslint-disable-next-line @typescript-eslint/switch-exhaustiveness-check -- the default refuses the others
   switch (step.do) {
     case "backup":
     case "snapshot":
@@ -760,10 +676,7 @@ export function worldAfter(world: World, step: Step): World {
           [step.node]: (pods[step.node] ?? []).filter(({ uid }) => !step.pods.some((pod) => pod.uid === uid)),
         },
       }));
-    case "scale":
-      return world;
     case "drain":
-    case "drain-node":
       return withCluster(world, ({ pods }) => ({
         pods: {
           ...pods,
@@ -794,12 +707,9 @@ export function worldAfter(world: World, step: Step): World {
       return led(withEtcdOff(world, step.host), etcdMemberIds.find((id) => id !== step.member) ?? "");
     case "stop-etcd-service":
       return withEtcdOff(world, step.host);
-    case "join-member":
-      return joined(world, step);
     case "set-aside-data":
       return withMaster(world, step.host, { etcdData: false });
     case "remove-member":
-    case "remove-lost-member":
       return withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== step.member) }));
     case "restart-master":
       return withMaster(world, step.host, ({ listeners }) => ({
@@ -822,25 +732,6 @@ export function worldAfter(world: World, step: Step): World {
       });
     case "delete-node":
       return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((node) => node.name !== step.node) }));
-    case "start-node-service":
-      return withNodeStarted(world, step.host);
-    case "enable-manifest":
-      return withPodOn(world, step);
-    case "restore-node":
-      return withNodeRestored(world, step);
-    case "restore-credentials":
-      return withCredentialsBack(world, step.host);
-    // the facts of an empty machine are those that it has afterwards
-    case "restore-master":
-      return { ...world, forReturn: { kept: world.forReturn?.kept ?? {}, credentials: {} } };
-    case "take-out":
-      return step.balancers.reduce(
-        (now, balancer) =>
-          withMasterConfig(now, balancer, (text) =>
-            text.replace(`${step.node.addresses[0] ?? ""}:8443 check`, "$& disabled #openshift-masters"),
-          ),
-        world,
-      );
     case "restore-host-vars":
     case "commit-inventory":
       return world;
@@ -853,5 +744,7 @@ export function worldAfter(world: World, step: Step): World {
     }
     case "edit-inventory":
       return rewritten(world, step.edit);
+    default:
+      throw new Error(`${step.do} is not a step of a master's retirement`);
   }
 }

@@ -33,21 +33,26 @@ export class TestStack {
   readonly name: string;
   readonly hosts: LabHosts;
   readonly config: string;
+  readonly #project: string;
   #env: Record<string, string>;
 
-  private constructor(name: string, hosts: LabHosts, env: Record<string, string>) {
+  private constructor(name: string, hosts: LabHosts, project: string, env: Record<string, string>) {
+    this.#project = project;
     this.name = name;
     this.hosts = hosts;
     this.config = join(workFolder, `Pulumi.${name}.yaml`);
     this.#env = env;
   }
 
-  /** A new stack with an empty state, all hosts of the lab declared. */
-  static async create(name: string, masters = 4): Promise<TestStack> {
+  /**
+   * A new stack with an empty state, all hosts of the lab declared.
+   * @param project the checkout whose program runs
+   */
+  static async create(name: string, masters = 4, project = root): Promise<TestStack> {
     const state = join(workFolder, `state-${name}`);
     rmSync(state, { recursive: true, force: true });
     mkdirSync(state, { recursive: true });
-    const stack = new TestStack(name, labHosts(masters, savedOptions().shape), {
+    const stack = new TestStack(name, labHosts(masters, savedOptions().shape), project, {
       ...(await labEnvironment()),
       PULUMI_BACKEND_URL: `file://${state}?metadata=skip`,
     });
@@ -55,7 +60,7 @@ export class TestStack {
     writeFileSync(stack.config, stackConfig(stack.hosts, savedOptions().shape).replaceAll("drain: 5", "drain: 2"));
     const made = await stack.pulumi("stack", "init", name);
     // `stack init` writes a file of its own beside Pulumi.yaml; ours is the one given by --config-file
-    rmSync(join(root, `Pulumi.${name}.yaml`), { force: true });
+    rmSync(join(project, `Pulumi.${name}.yaml`), { force: true });
     if (made.code !== 0) throw new Error(`stack init failed: ${made.output}`);
     return stack;
   }
@@ -133,7 +138,7 @@ export class TestStack {
 
   /** What follows `npx openshift-masters`: a command of ours, or one of pulumi. */
   own(command: string, ...words: readonly string[]): Promise<PulumiRun> {
-    const script = ["--disable-warning=ExperimentalWarning", join(root, "commands", "cli.ts"), command];
+    const script = ["--disable-warning=ExperimentalWarning", join(this.#project, "commands", "cli.ts"), command];
     return this.#spawned(process.execPath, [...script, ...words, "--config-file", this.config]);
   }
 
@@ -144,7 +149,7 @@ export class TestStack {
   ): Promise<PulumiRun> {
     const started = Date.now();
     const child = spawn(program, words, {
-      cwd: root,
+      cwd: this.#project,
       env: { ...process.env, ...this.#env },
       stdio: ["ignore", "pipe", "pipe"],
       timeout: 900_000,

@@ -22,13 +22,13 @@ export function loadBundled(entry: string, root = codeFolder): unknown {
 
 function keptBundle(entry: string, root: string): string | undefined {
   try {
-    const [stem, hash] = [basename(entry, ".ts"), hashOfSources(root)];
+    const [stem, hash] = [basename(entry, ".ts"), hashOfSources(root, entry)];
     // within node_modules: it finds the packages that stay outside it, and goes when they are installed anew
     const path = join(root, "node_modules/.cache/openshift-masters", `${stem}.${hash}.cjs`);
     if (existsSync(path)) return path;
     mkdirSync(dirname(path), { recursive: true });
     const text = bundleOf(entry, root);
-    if (hashOfSources(root) !== hash) return undefined;
+    if (hashOfSources(root, entry) !== hash) return undefined;
     for (const old of readdirSync(dirname(path)))
       if (old.startsWith(`${stem}.`) && !old.includes(hash)) rmSync(join(dirname(path), old), { force: true });
     writeFileSync(`${path}.${process.pid}`, text, { flush: true });
@@ -41,8 +41,9 @@ function keptBundle(entry: string, root: string): string | undefined {
 }
 
 /** Of our sources, of the packages' versions, and of where the checkout lies, which the bundle knows. */
-function hashOfSources(root: string): string {
-  const sources = ["providers", "components"].flatMap((folder) =>
+function hashOfSources(root: string, entry: string): string {
+  const folders = new Set(["providers", "components", dirname(entry)]);
+  const sources = [...folders].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
       .filter((name) => /\.(?:ts|mjs)$/.test(name))
       .map((name) => join(folder, name)),

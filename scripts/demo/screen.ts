@@ -1,0 +1,5 @@
+/** What both demos print. */
+
+export const print = (text: string): boolean => process.stdout.write(text);
+
+export const printTitle = (text: string): boolean => print(`\n== ${text}\n\n`);

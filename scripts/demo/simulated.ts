@@ -1,0 +1,149 @@
+/** The demo for any machine: the real Pulumi engine and the real program, against simulated hosts. It needs no root. */
+import { spawn } from "node:child_process";
+import { appendFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { text } from "node:stream/consumers";
+import { readableWords } from "../../commands/pulumi-words.ts";
+import type { Step } from "../../providers/change/step.ts";
+import { filterKeys } from "../../providers/collections.ts";
+import { ownCommand, programRoot } from "../../providers/text/own-command.ts";
+import { type StackConfig, configFor } from "../../simulator/config.ts";
+import { installCluster, site } from "../../simulator/model/install.ts";
+import { parseServers } from "../../simulator/model/parsed.ts";
+import { shortName } from "../../simulator/model/texts.ts";
+import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
+import { pulumiProgram } from "../../tools/engine.ts";
+import { Failed } from "../../tools/needs.ts";
+import { diagnosticsIn } from "./pulumi-output.ts";
+import { print, printTitle } from "./screen.ts";
+
+const passphrase = "demo";
+const up = ["up", "--yes", "--skip-preview"];
+
+interface Expectation {
+  /** Default: `succeeds`. */
+  readonly outcome?: "succeeds" | "fails" | "is killed";
+  /** With `is killed`: after which step. */
+  readonly after?: Step["do"];
+  /** For the stack's history. */
+  readonly message?: string;
+}
+
+class SimulatedDemo {
+  readonly project: SimulatedProject;
+  readonly log: string;
+  readonly #config: StackConfig;
+
+  constructor(folder: string) {
+    const cluster = installCluster();
+    cluster.now = Math.max(cluster.now, Math.floor(Date.now() / 1000));
+    this.project = new SimulatedProject(folder);
+    this.project.create(cluster);
+    this.log = join(folder, "demo.log");
+    this.#config = {
+      ...configFor(cluster),
+      inventory: { path: "/etc/ansible/hosts" },
+      backup: { archive: "/srv/backups" },
+    };
+  }
+
+  /** Declares every host except these. */
+  declareAllBut(...names: readonly string[]): void {
+    this.project.writeConfig({
+      ...this.#config,
+      masters: filterKeys(this.#config.masters, (name) => !names.includes(name)),
+    });
+  }
+
+  /** @returns what the program printed @throws Failed if pulumi does not end as expected */
+  async pulumi(words: readonly string[], { outcome = "succeeds", after, message }: Expectation = {}): Promise<string> {
+    const { program, env } = await pulumiProgram();
+    const own = {
+      PULUMI_BACKEND_URL: this.project.backend,
+      PULUMI_CONFIG_PASSPHRASE: passphrase,
+      PULUMI_STACK: simulatedStack,
+    };
+    const child = spawn(program, readableWords(words, message), {
+      cwd: this.project.folder,
+      env: { ...env, ...own },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    this.project.orderKill(after === undefined || child.pid === undefined ? undefined : { pid: child.pid, after });
+    const ended = new Promise<number | null>((resolve, reject) => child.on("error", reject).on("exit", resolve));
+    const [stdout, stderr, code] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
+    const [command, output] = [`pulumi ${words.join(" ")}`, stdout + stderr];
+    appendFileSync(this.log, `\n$ ${command}\n${output}`);
+    const seen = code === null ? "is killed" : code === 0 ? "succeeds" : "fails";
+    if (seen === outcome) return diagnosticsIn(output);
+    throw new Failed(
+      `\`${command}\` ${seen}, which the demo did not expect. The full output is in ${this.log}.`,
+      output,
+    );
+  }
+
+  async show(words: readonly string[], expectation?: Expectation): Promise<void> {
+    print(`$ pulumi ${words.join(" ")}\n`);
+    const page = await this.pulumi(words, expectation);
+    if (page !== "") print(`${page}\n`);
+  }
+
+  /** Where the model itself has each master now. */
+  showCluster(): void {
+    const cluster = this.project.loadCluster();
+    const servers = parseServers(cluster.balancers[0]?.haproxy?.loaded ?? "");
+    const rows = {
+      "etcd members": cluster.members.map(({ name }) => name),
+      "in the pools": servers.map(({ host }) => cluster.machineAt(host)?.name ?? host),
+      "master Nodes": cluster.nodes.map(({ name }) => name).filter((name) => name in this.#config.masters),
+      inventory: cluster.inventoryGroup("masters"),
+    };
+    print("\n    The simulated cluster now:\n");
+    for (const [what, names] of Object.entries(rows)) print(`      ${what.padEnd(14)}${shortName(names.join(", "))}\n`);
+  }
+}
+
+/** @param folder for the project, its state and the log; it is emptied first */
+export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Promise<number> {
+  await pulumiProgram();
+  const demo = new SimulatedDemo(folder);
+  const [third, fourth] = [site.master(2).name, site.master(3).name];
+  const shown = (path: string): string => relative(process.cwd(), path);
+
+  printTitle("THE HOSTS ARE SIMULATED: 4 masters with etcd, 2 load balancers and 1 node");
+  print("    Pulumi, the checks, the plans and the edited files are real. No host is contacted,\n");
+  print("    so steps take no time, and the hosts' files and backups exist only in the simulation.\n");
+  await demo.pulumi(["stack", "init", simulatedStack]);
+
+  printTitle("1. Adopt the cluster");
+  demo.declareAllBut();
+  await demo.show(up, { message: "adopt 4 masters" });
+
+  printTitle("2. Delete the lines of two masters: that is refused");
+  demo.declareAllBut(third, fourth);
+  await demo.show(["preview"], { outcome: "fails" });
+
+  printTitle("3. Delete only the line of master-3: the plan");
+  demo.declareAllBut(fourth);
+  await demo.show(["preview"]);
+
+  printTitle("4. Retire it, and kill pulumi right after its etcd member is removed");
+  await demo.show(up, { outcome: "is killed", after: "remove-member", message: `retire ${fourth}` });
+  print("    Killed\n");
+  demo.showCluster();
+
+  printTitle("5. The next run continues from there");
+  await demo.show(["cancel", "--yes"]);
+  await demo.show(up, { message: `retire ${fourth}` });
+  demo.showCluster();
+
+  printTitle("6. Put the line back: the master returns");
+  demo.declareAllBut();
+  await demo.show(up, { message: `bring back ${fourth}` });
+  demo.showCluster();
+
+  printTitle("Try it yourself, on the same simulated hosts");
+  print(`# edit ${shown(demo.project.configFile)}, then\nexport PULUMI_CONFIG_PASSPHRASE=${passphrase}\n`);
+  print(`${ownCommand("pulumi", "--cwd", relative(programRoot, folder), "preview", "--diff")}\n\n`);
+  print(`The full output is in ${shown(demo.log)}.\n`);
+  return 0;
+}

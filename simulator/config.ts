@@ -1,0 +1,58 @@
+/** A stack's configuration, as a story edits it. */
+import type { GivenSettings } from "../providers/settings.ts";
+import type { Cluster } from "./model/cluster.ts";
+import type { Machine } from "./model/machine.ts";
+
+export interface HostEntry {
+  address: string;
+  etcd?: boolean;
+  port?: number;
+}
+
+export type HostEntries = Record<string, HostEntry>;
+
+export interface StackConfig extends Omit<Partial<GivenSettings>, "masters" | "nodes" | "loadBalancers" | "etcd"> {
+  masters: HostEntries;
+  nodes: HostEntries;
+  loadBalancers: HostEntries;
+  etcd: { hosts: HostEntries; purge?: boolean };
+  acknowledge: string[];
+}
+
+export const hostLists = ["masters", "nodes", "etcd", "loadBalancers"] as const;
+export type HostList = (typeof hostLists)[number];
+
+export const linesOf = (config: StackConfig, list: HostList): HostEntries =>
+  list === "etcd" ? config.etcd.hosts : config[list];
+
+/** The lists in which an administrator would declare the machine. */
+export function listsFor({ manifests, services, haproxy }: Machine): HostList[] {
+  if (haproxy !== undefined) return ["loadBalancers"];
+  if (manifests["apiserver.yaml"] !== undefined) return ["masters"];
+  return [...(services["origin-node"] ? ["nodes" as const] : []), ...(services.etcd ? ["etcd" as const] : [])];
+}
+
+/** Nothing is read or written there. */
+const stackFolder = "/srv/stack";
+
+/** Declares every host of the cluster. */
+export function configFor(cluster: Cluster): StackConfig {
+  const config: StackConfig = {
+    masters: {},
+    nodes: {},
+    loadBalancers: {},
+    etcd: { hosts: {} },
+    inventory: { path: `${stackFolder}/hosts` },
+    backup: { archive: `${stackFolder}/backups` },
+    acknowledge: [],
+  };
+  for (const machine of cluster.machines)
+    for (const list of listsFor(machine)) linesOf(config, list)[machine.name] = { address: machine.address };
+  return config;
+}
+
+/** The acknowledgement that lets a master be restored on this machine. */
+export const newMachineRisk = ({ name, id }: Machine): string => `machine-changed:${name}:${id.slice(0, 12)}`;
+
+/** The risks of going below three members, or to an even number. */
+export const smallClusterRisks: readonly string[] = ["below-three-masters", "even-members"];

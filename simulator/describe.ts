@@ -1,0 +1,26 @@
+/** Steps in a few words, for stories and their assertions. */
+import type { Step } from "../providers/change/step.ts";
+import { shortName } from "./model/texts.ts";
+
+const readOnlySteps: readonly Step["do"][] = ["backup", "snapshot", "prune", "prove-cluster", "report"];
+
+/** Backups and reports change nothing in the cluster. */
+export const changesCluster = (step: Step): boolean => !readOnlySteps.includes(step.do);
+
+/** The host that a step is about, which need not be the one that it runs on. */
+function subjectOfStep(step: Step): string {
+  if ("of" in step) return step.of;
+  if ("node" in step) return typeof step.node === "string" ? step.node : step.node.name;
+  return step.host;
+}
+
+function detailOf(step: Step): string | undefined {
+  if (step.do === "edit") return step.edit.before.path.replace(/.*\//, "");
+  if (step.do === "put-back") return step.balancer;
+  if (step.do === "hand-over") return step.authority;
+  return "manifest" in step ? step.manifest : "unit" in step ? step.unit : undefined;
+}
+
+/** `remove-member master-3`, `edit master-0 etcd.conf` */
+export const describeStep = (step: Step): string =>
+  shortName([step.do, subjectOfStep(step), detailOf(step) ?? []].flat().join(" "));

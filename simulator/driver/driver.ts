@@ -1,0 +1,102 @@
+/** The `Driver` that runs the product against the model. It opens no connection and writes no file. */
+import type { Step, Steps } from "../../providers/change/step.ts";
+import type { AuditRecord, Driver, HostConnections } from "../../providers/lifecycle/session.ts";
+import type { Cluster } from "../model/cluster.ts";
+import { etcdSteps } from "./etcd-steps.ts";
+import { fileSteps } from "./file-steps.ts";
+import { nodeSteps } from "./node-steps.ts";
+import { poolSteps } from "./pool-steps.ts";
+import { noAnswer, reachableAt, simulatedProbes } from "./probes.ts";
+import { type SimulatedSteps, StepScope } from "./step-scope.ts";
+
+/** The compiler requires an entry for every kind of step that the product has. */
+const steps: SimulatedSteps<keyof Steps> = { ...etcdSteps, ...fileSteps, ...nodeSteps, ...poolSteps };
+
+/** `within`: some of the step's effects have happened. `error`: the step has failed by itself. */
+export type StepPhase = "before" | "within" | "after" | "error";
+
+/** Follows a run, and interrupts it by throwing. */
+export interface StepObserver {
+  at(phase: StepPhase, step: Step): void;
+  /** @throws Error once pulumi has been killed */
+  requireEngine(): void;
+}
+
+const nothing = (): void => undefined;
+const resolved = (): Promise<void> => Promise.resolve();
+
+/** A script that reaches these hosts has gone around the driver, which is a bug in the product. */
+function simulatedConnections(cluster: Cluster): HostConnections {
+  const refuse = (_script: string, { what }: { readonly what: string }): never => {
+    throw new Error(`a simulated host runs no scripts (${what})`);
+  };
+  return {
+    stats: { connections: 0, commands: 0 },
+    sentTo: new Map(),
+    host: ({ name, address, logIn }) => {
+      // nobody answers on a wrong port
+      const isOpen = (logIn?.port ?? 22) === (cluster.machineAt(address)?.sshPort ?? 22);
+      return { name, address: isOpen ? address : "", ask: refuse, run: refuse, stream: refuse, hold: refuse };
+    },
+    guardBy: nothing,
+    rest: nothing,
+    tellJournals: resolved,
+    cut: resolved,
+    close: resolved,
+  };
+}
+
+/** Keeps which hosts a run was about, and which steps it began. */
+const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
+  begin: (subject) => {
+    cluster.journal[run] ??= { subject, steps: [] };
+    return resolved();
+  },
+  step: async ({ resource }, { do: does, host }, work) => {
+    cluster.journal[run]?.steps.push({ resource, does, host });
+    return work();
+  },
+  prepare: nothing,
+  require: nothing,
+  ended: nothing,
+  leftBehind: nothing,
+  readBack: nothing,
+  booted: nothing,
+  interrupt: nothing,
+  end: nothing,
+});
+
+export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Driver => ({
+  clock: {
+    now: () => cluster.now * 1000,
+    sleep: (seconds) => {
+      // nothing in the model changes while the product waits, so long waits need few rounds
+      cluster.tick(Math.max(seconds, 31));
+      return resolved();
+    },
+  },
+  probes: simulatedProbes(cluster),
+  apply: async (context, step) => {
+    const perform = steps[step.do] as (scope: StepScope, step: Step) => unknown;
+    observer.at("before", step);
+    cluster.tick();
+    let result: unknown;
+    try {
+      result = await perform(new StepScope(cluster, context, () => observer.at("within", step)), step);
+      cluster.settle();
+    } catch (error) {
+      observer.at("error", step);
+      throw error;
+    }
+    observer.at("after", step);
+    return result;
+  },
+  connect: () => simulatedConnections(cluster),
+  lock: (hosts) => {
+    const silent = hosts.find(({ address }) => reachableAt(cluster, address) === undefined);
+    if (silent) return Promise.reject(new Error(noAnswer(silent.name)));
+    const prove = (): Promise<void> => resolved().then(() => observer.requireEngine());
+    return Promise.resolve({ freeFor: Infinity, prove, guard: () => undefined, release: nothing });
+  },
+  openRecord: (_archive, run) => simulatedRecord(cluster, run),
+});

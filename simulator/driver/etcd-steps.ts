@@ -1,0 +1,77 @@
+/** Steps that change etcd. They run the same last-moment checks as the real ones, and etcd refuses what etcd refuses. */
+import { memberOfHost } from "../../providers/change/members.ts";
+import { judgeRemovalNow } from "../../providers/etcd-membership/apply-judged.ts";
+import { objectionsOfMembers } from "../../providers/etcd-membership/join-objections.ts";
+import { losingMember } from "../../providers/master-return/new-machine/plan.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import type { Cluster } from "../model/cluster.ts";
+import { type Machine, isEtcdEnabled } from "../model/machine.ts";
+import { type SimulatedSteps, StepScope } from "./step-scope.ts";
+
+function requireLeader(cluster: Cluster, through: Machine): void {
+  if (!cluster.hasQuorum || !cluster.voters.includes(through))
+    throw new Error(`etcd on ${through.name}: context deadline exceeded`);
+}
+
+async function removeIfSafe(scope: StepScope, step: { host: string; member: string; of: string }): Promise<void> {
+  const { cluster, context } = scope;
+  if (!cluster.members.some(({ id }) => id === step.member)) return;
+  const { refusals } = await judgeRemovalNow(context, step.of);
+  if (refusals.length > 0) throw Refusal.ofAll("member-kept", refusals, `etcd member ${step.member} was not removed: `);
+  requireLeader(cluster, scope.connect(step.host));
+  // --strict-reconfig-check
+  const remaining = cluster.voters.filter(({ etcdData }) => etcdData?.member !== step.member).length;
+  if (remaining <= (cluster.members.length - 1) / 2) throw new Error("etcdserver: unhealthy cluster");
+  cluster.removeMember(step.member);
+}
+
+function stopEtcd({ cluster }: StepScope, machine: Machine): void {
+  if (machine.services.etcd) cluster.stopService(machine, "etcd");
+  else cluster.setManifest(machine, "etcd.yaml", "disabled");
+}
+
+export const etcdSteps: SimulatedSteps<
+  | "move-leader"
+  | "stop-leader"
+  | "stop-etcd-service"
+  | "remove-member"
+  | "remove-lost-member"
+  | "set-aside-data"
+  | "join-member"
+> = {
+  "move-leader": ({ cluster }, { to }) => (cluster.leader = to),
+  "stop-leader": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
+  "stop-etcd-service": (scope, { host }) => stopEtcd(scope, scope.connect(host)),
+  "remove-member": removeIfSafe,
+  "remove-lost-member": ({ cluster, context, checkpoint }, step) =>
+    removeIfSafe(
+      new StepScope(cluster, { ...context, change: losingMember(step.of, context.change) }, checkpoint),
+      step,
+    ),
+  "set-aside-data": (scope, { host }) => {
+    const machine = scope.connect(host);
+    if (memberOfHost(host, scope.context.change, scope.cluster.members) !== undefined || isEtcdEnabled(machine))
+      throw new Refusal("member-kept", `etcd's data on ${host} stays: its member is listed, or its etcd is enabled`);
+    machine.etcdData = undefined;
+  },
+  "join-member": async (scope, { host, joining, through }) => {
+    const { cluster, context } = scope;
+    const machine = scope.connect(host);
+    if (memberOfHost(host, context.change, cluster.members) === undefined) {
+      const { world, change } = await context.session.look(context.change);
+      const refusals = objectionsOfMembers(host, world, change);
+      if (refusals.length > 0) throw Refusal.ofAll("join-unsafe", refusals, `${host} was not added to etcd: `);
+      cluster.setManifest(machine, "etcd.yaml", "enabled");
+      scope.checkpoint();
+      requireLeader(cluster, scope.connect(through));
+      if (cluster.voters.length < cluster.members.length) throw new Error("etcdserver: unhealthy cluster");
+      cluster.addMember(joining.peerURLs);
+      scope.checkpoint();
+    }
+    cluster.setManifest(machine, "etcd.yaml", "enabled");
+    if (cluster.voters.includes(machine)) return;
+    const isReused = machine.etcdData === undefined && memberOfHost(host, context.change, cluster.members)?.started;
+    const why = isReused === true ? "member has already been bootstrapped" : "nothing listens on port 2379";
+    throw new Error(`the etcd member of ${host} does not start (${why}); \`etcd: false\` takes it out again`);
+  },
+};

@@ -1,0 +1,109 @@
+/** Steps that back up, restore and edit files, and the final report. */
+import type { BackupKind } from "../../providers/archive/names.ts";
+import type { ClusterProof } from "../../providers/cluster-proof/plan.ts";
+import type { Step } from "../../providers/change/step.ts";
+import { filterKeys } from "../../providers/collections.ts";
+import type { BackupRecord } from "../../providers/master-backup/apply.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { retirementRecord } from "../../providers/retirement-report/record.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
+import type { Archive } from "../model/cluster.ts";
+import { authorityOf } from "../model/install.ts";
+import { textOf } from "../model/machine.ts";
+import type { SimulatedSteps, StepScope } from "./step-scope.ts";
+
+function backUpHost(scope: StepScope, host: string, kind: BackupKind): BackupRecord {
+  const { archive: folder, set } = scope.context.session;
+  return backupRecordOf(takeBackup(scope.cluster, scope.connect(host), { kind, host, folder, set }));
+}
+
+function archiveAt({ cluster }: StepScope, path: string): Archive {
+  const found = cluster.archives.find(({ archive }) => archive === path);
+  if (found === undefined) throw new Refusal("no-backup", `${path} is gone`);
+  return found;
+}
+
+/** The model has one inventory file, without variables beside it. It has no programs to boot a backup with. */
+function notSimulated(_scope: StepScope, step: Step): never {
+  throw new Error(`the step ${step.do} is not simulated`);
+}
+
+export const fileSteps: SimulatedSteps<
+  | "backup"
+  | "snapshot"
+  | "prune"
+  | "drill"
+  | "edit"
+  | "hand-over"
+  | "take-signer"
+  | "destroy-credentials"
+  | "restore-credentials"
+  | "restore-master"
+  | "edit-inventory"
+  | "commit-inventory"
+  | "move-host-vars"
+  | "restore-host-vars"
+  | "prove-cluster"
+  | "report"
+> = {
+  backup: (scope, { host, what }) => backUpHost(scope, host, what),
+  snapshot: (scope, { host, revision }) => {
+    if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`${host}: etcd does not answer`);
+    return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };
+  },
+  prune: ({ cluster, context }) => pruneArchives(cluster, context.session.set, context.change.settings.backup.keep),
+  drill: notSimulated,
+  edit: (scope, { host, edit }) => scope.replaceFile(scope.connect(host), edit),
+  "hand-over": (scope, { host, authority, from, serial, digest }) => {
+    if ("host" in from) scope.connect(from.host);
+    const machine = scope.connect(host);
+    const place = { ...authorityOf(authority, serial), certificate: machine.pki.trust[authority], digest };
+    const others = machine.pki.authority.filter(({ path }) => path !== place.path);
+    machine.pki = { ...machine.pki, authority: [...others, place] };
+  },
+  "take-signer": (scope, { host, folder }) => {
+    const machine = scope.connect(host);
+    machine.pki = { ...machine.pki, signers: [...machine.pki.signers, folder] };
+  },
+  // master-config.yaml stands for all credentials; only what an archive holds is destroyed
+  "destroy-credentials": (scope, { host }) => {
+    const machine = scope.connect(host);
+    if (completeArchivesOf(scope.cluster, host).some(({ machineId }) => machineId === machine.id))
+      machine.files = filterKeys(machine.files, (path) => path !== masterPaths.masterConfig);
+  },
+  "restore-credentials": (scope, { host, archive, paths }) => {
+    const { content } = archiveAt(scope, archive);
+    for (const path of paths) scope.cluster.write(scope.connect(host), path, textOf(content, path));
+  },
+  "restore-master": (scope, { host, archive }) => {
+    const machine = scope.connect(host);
+    if (machine.id !== scope.context.change.returns?.[host]?.machine)
+      throw new Refusal("return-other-machine", `${host} gets no files: its machine id is ${machine.id}`);
+    restoreArchive(machine, archiveAt(scope, archive), scope.cluster.tick());
+  },
+  "edit-inventory": ({ cluster, context }, { edit: { before, after } }) => {
+    const { inventory } = cluster;
+    if (inventory.text !== before.text)
+      throw new Refusal("file-changed", `${before.path} was changed after it was read`);
+    inventory.keptCopies.unshift({ path: before.path, text: before.text, run: context.session.run, at: cluster.now });
+    inventory.text = after;
+  },
+  "commit-inventory": ({ cluster: { inventory } }) => (inventory.committed = inventory.text),
+  "move-host-vars": notSimulated,
+  "restore-host-vars": notSimulated,
+  "prove-cluster": ({ cluster }): ClusterProof => ({
+    troubles: cluster.nodes.filter((node) => !cluster.isReady(node)).map(({ name }) => `the Node ${name} is not Ready`),
+  }),
+  report: ({ cluster, context }, { host, findings, notSwept, gone, destroyed, as }) =>
+    retirementRecord({
+      name: host,
+      at: new Date(cluster.now * 1000).toISOString(),
+      findings,
+      notSwept,
+      seen: gone === undefined ? { found: [], whole: true, openssl: true } : { unreachable: gone },
+      backupDirectory: context.change.settings.backup.directory,
+      destroyed: destroyed === true,
+      as,
+    }),
+};

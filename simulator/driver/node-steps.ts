@@ -1,0 +1,98 @@
+/** Steps that change Nodes, their pods, and the services on a host. */
+import { memberOfHost } from "../../providers/change/members.ts";
+import { isLeavingNode } from "../../providers/change/nodes.ts";
+import type { Step } from "../../providers/change/step.ts";
+import { namespacedName } from "../../providers/node-drain/drain-rehearsal.ts";
+import { infrastructureOf, workloadKey } from "../../providers/node-drain/room/rehearsal.ts";
+import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
+import { evictPods } from "../model/workloads.ts";
+import type { SimulatedSteps, StepScope } from "./step-scope.ts";
+
+function drain(scope: StepScope, step: Step<"drain" | "drain-node">): void {
+  const node = scope.node(step);
+  node.unschedulable = true;
+  const left = evictPods(scope.cluster, node.name);
+  if (left.length === 0) return;
+  scope.cluster.tick(step.timeout);
+  throw new Error(`draining ${step.node} is blocked; still there: ${left.map(namespacedName).join(", ")}`);
+}
+
+/** Labels or taints, with those that an `oc` command sets. */
+function withMarks(marks: readonly string[], commands: readonly (readonly string[])[], verb: string): string[] {
+  const given = commands
+    .filter((words) => words.includes(verb))
+    .flatMap((words) => words.filter((word) => /^\w.*=/.test(word)));
+  const keyOf = (mark: string): string => mark.replace(/=.*/, "");
+  return [...marks.filter((mark) => !given.map(keyOf).includes(keyOf(mark))), ...given].sort();
+}
+
+export const nodeSteps: SimulatedSteps<
+  | "cordon"
+  | "delete-finished"
+  | "drain"
+  | "drain-node"
+  | "scale"
+  | "delete-node"
+  | "restore-node"
+  | "start-node-service"
+  | "stop-node-service"
+  | "restart-flannel"
+  | "disable-manifest"
+  | "enable-manifest"
+  | "await-endpoints"
+> = {
+  cordon: (scope, step) => (scope.node(step).unschedulable = true),
+  "delete-finished": ({ cluster }, { pods }) => {
+    cluster.pods = cluster.pods.filter((pod) => !pods.map(namespacedName).includes(namespacedName(pod)));
+  },
+  drain,
+  "drain-node": drain,
+  // a controller deletes its pending pods first, and the real step never goes further
+  scale: ({ cluster }, { workload }) => {
+    cluster.pods = cluster.pods.filter(
+      (pod) => pod.node !== "" || workloadKey(infrastructureOf(pod)) !== workloadKey(workload),
+    );
+  },
+  "delete-node": (scope, step) => {
+    const { cluster, context } = scope;
+    if (!isLeavingNode(step.node, context.change) && memberOfHost(step.node, context.change, cluster.members))
+      throw new Error(`the Node ${step.node} is not deleted: it is still an etcd member`);
+    cluster.deleteNode(scope.findNode(step)?.name ?? "");
+  },
+  "restore-node": (scope, step) => {
+    const node = scope.node(step);
+    const { labels, taints } = node.marks;
+    node.marks = { labels: withMarks(labels, step.first, "label"), taints: withMarks(taints, step.first, "taint") };
+    scope.checkpoint();
+    if (!scope.cluster.isReady(node)) throw new Error(`the Node ${step.node} does not become Ready`);
+    const patch = step.last.join(" ");
+    if (patch.includes("unschedulable")) node.unschedulable = false;
+    node.returned = /returned":"(\d+)"/.exec(patch)?.[1] ?? "";
+  },
+  "start-node-service": (scope, { host, unit, first }) => {
+    const machine = scope.connect(host);
+    if (first?.commands.some((command) => command.includes("flanneld")) === true)
+      scope.cluster.startService(machine, "flanneld");
+    scope.checkpoint();
+    if (!isActive(machine, unit as Unit)) scope.cluster.startService(machine, unit as Unit);
+  },
+  "stop-node-service": (scope, { host, unit }) => scope.cluster.stopService(scope.connect(host), unit as Unit),
+  "restart-flannel": (scope, { host }) => scope.cluster.startService(scope.connect(host), "flanneld"),
+  "disable-manifest": (scope, { host, manifest, lease }) => {
+    const { cluster } = scope;
+    cluster.setManifest(scope.connect(host), manifest as Component, "disabled");
+    if (lease && !isStarted(cluster.findMachine(cluster.leaseHolder), "controller.yaml"))
+      throw new Error("no other master takes the controllers' leases");
+  },
+  "enable-manifest": (scope, { host, manifest }) => {
+    const machine = scope.connect(host);
+    scope.cluster.setManifest(machine, manifest as Component, "enabled");
+    if (!isStarted(machine, manifest as Component)) throw new Error(`${host}: the pod of ${manifest} does not start`);
+    if (manifest === "apiserver.yaml") scope.requireApi(host);
+  },
+  "await-endpoints": ({ cluster }, { addresses }) => {
+    const listed = cluster.servingMasters.map(({ address }) => address);
+    if (listed.toSorted().join() !== addresses.toSorted().join())
+      throw new Error(`the kubernetes service has the endpoints ${listed.join(", ")}`);
+  },
+};

@@ -1,0 +1,72 @@
+/** Steps that change a load balancer, with the product's own edits of haproxy.cfg. */
+import { afterReturn } from "../../providers/change/returns.ts";
+import type { Change } from "../../providers/change/world.ts";
+import {
+  acknowledgedSections,
+  canSetState,
+  identityAtBalancer,
+  isServerUp,
+  serviceEdits,
+  switchableLines,
+} from "../../providers/openshift/haproxy/switch.ts";
+import { stayingMasters } from "../../providers/openshift/host/roles.ts";
+import { balancerFactsOf, serverStatsOf } from "../model/facts.ts";
+import { type Machine, textOf } from "../model/machine.ts";
+import { haproxyPath } from "../model/texts.ts";
+import type { SimulatedSteps, StepScope } from "./step-scope.ts";
+
+function reload(machine: Machine): void {
+  machine.haproxy = { loaded: textOf(machine, haproxyPath), maintenance: [] };
+}
+
+/** Takes a master's API out of service on one load balancer, or puts it back. */
+function setInService(scope: StepScope, balancer: string, master: string, inService: boolean, change: Change): void {
+  const machine = scope.connect(balancer);
+  const facts = balancerFactsOf(scope.cluster, machine);
+  const identity = identityAtBalancer(facts, master, change);
+  const lone = inService ? [] : acknowledgedSections(facts, identity, change);
+  const lines = switchableLines(facts.config, identity).filter(({ section }) => !lone.includes(section));
+  if (lines.length === 0 || machine.haproxy === undefined) return;
+  const edits = serviceEdits(balancer, facts, identity, !inService, lone);
+  if (canSetState(facts) && (!inService || edits.length === 0)) {
+    const others = machine.haproxy.maintenance.filter((address) => !identity.addresses.includes(address));
+    machine.haproxy.maintenance = inService ? others : [...others, ...identity.addresses];
+  } else {
+    for (const edit of edits) scope.replaceFile(machine, edit);
+    scope.checkpoint();
+    reload(machine);
+  }
+  scope.checkpoint();
+  const stats = serverStatsOf(scope.cluster, machine);
+  if (inService && !lines.every((line) => isServerUp(stats, line))) throw new Error(`${balancer}: ${master} is not UP`);
+}
+
+export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "restart-master"> = {
+  balance: (scope, { host, edits, up }) => {
+    const machine = scope.connect(host);
+    const before = textOf(machine, haproxyPath);
+    for (const edit of edits) scope.replaceFile(machine, edit);
+    scope.checkpoint();
+    reload(machine);
+    const stats = serverStatsOf(scope.cluster, machine);
+    const down = up.filter((server) => !isServerUp(stats, server)).map(({ server }) => server);
+    if (down.length === 0) return;
+    scope.cluster.write(machine, haproxyPath, before);
+    reload(machine);
+    throw new Error(`${host}: the edit was undone, because ${down.join(", ")} is not UP`);
+  },
+  "put-back": (scope, { balancer, node }) => setInService(scope, balancer, node.name, true, scope.context.change),
+  "take-out": (scope, { balancers, node }) => {
+    for (const balancer of balancers)
+      setInService(scope, balancer, node.name, false, afterReturn(scope.context.change));
+  },
+  "restart-master": (scope, { host, balancers }) => {
+    const { cluster, context } = scope;
+    for (const other of stayingMasters(context.change)) if (other !== host) scope.requireApi(other);
+    for (const balancer of balancers) setInService(scope, balancer, host, false, context.change);
+    cluster.restart(scope.connect(host), "apiserver.yaml");
+    scope.checkpoint();
+    scope.requireApi(host);
+    for (const balancer of balancers) setInService(scope, balancer, host, true, context.change);
+  },
+};

@@ -1,0 +1,229 @@
+/** The product's probes, answered from the model. */
+import { backupRunIn } from "../../providers/archive/names.ts";
+import type { StoredFile } from "../../providers/archive/remote/local-archive.ts";
+import { mapValues, withRecentResults } from "../../providers/collections.ts";
+import type {
+  ClusterProbes,
+  HostProbes,
+  InventoryProbes,
+  LocalProbes,
+  Probes,
+} from "../../providers/lifecycle/probes.ts";
+import type { SurveyedMember } from "../../providers/openshift/etcd/member-survey.ts";
+import { type Unknown, type Unreachable, isReachable } from "../../providers/openshift/host/facts.ts";
+import { nodeNameOf, nodeNames } from "../../providers/openshift/host/identity.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import {
+  type InventoryFacts,
+  type InventoryFileFacts,
+  withGitFacts,
+} from "../../providers/openshift/inventory/facts.ts";
+import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
+import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { linesNaming } from "../../providers/retirement-report/leftovers/words.ts";
+import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
+import type { Archive, Cluster } from "../model/cluster.ts";
+import { balancerFactsOf, clusterFactsOf, masterFactsOf, memberStatusOf, nodeFactsOf } from "../model/facts.ts";
+import { type Machine, isStarted, textOf } from "../model/machine.ts";
+import { fileFacts } from "../model/parsed.ts";
+import { nodeLabels, podsOn } from "../model/workloads.ts";
+
+/** The real probes read at most so many kept copies of a file. */
+const mostCopies = 8;
+
+export const noAnswer = (name: string): string => `${name}: Timed out while waiting for handshake`;
+
+/** The machine that SSH reaches at an address. */
+export function reachableAt(cluster: Cluster, address: string): Machine | undefined {
+  const machine = cluster.machineAt(address);
+  return machine?.powered === true && machine.ssh ? machine : undefined;
+}
+
+type Host = Pick<RemoteHost, "name" | "address">;
+
+function onHost<T>(cluster: Cluster, host: Host, read: (machine: Machine) => T): Promise<T | Unreachable> {
+  const machine = reachableAt(cluster, host.address);
+  return Promise.resolve(machine === undefined ? { unreachable: noAnswer(host.name) } : read(machine));
+}
+
+async function orUnknown<T extends object>(answer: Promise<T | Unreachable>): Promise<T | Unknown> {
+  const facts = await answer;
+  return isReachable<T>(facts) ? facts : { unknown: facts.unreachable };
+}
+
+/** `oc` on a master talks to that master's own API. */
+const throughApi = <T>(cluster: Cluster, host: Host, read: () => T): Promise<T | Unreachable> =>
+  onHost(cluster, host, (machine) => (cluster.serves(machine) ? read() : { unreachable: "connection refused" }));
+
+const hostProbes = (cluster: Cluster): HostProbes => ({
+  master: (host) => onHost(cluster, host, (machine) => masterFactsOf(cluster, machine)),
+  node: (host) => onHost(cluster, host, (machine) => nodeFactsOf(cluster, machine)),
+  balancer: (host) => onHost(cluster, host, (machine) => balancerFactsOf(cluster, machine)),
+  keptBalancerFiles: ({ address }, paths) => {
+    const copies = reachableAt(cluster, address)?.keptCopies ?? [];
+    const newest = paths.flatMap((path) => copies.find((copy) => copy.path === path) ?? []);
+    return Promise.resolve(
+      newest.map(({ path, text, run, at }) => ({
+        ...fileFacts(`${path}.before-${run}`, text),
+        at,
+        left: cluster.journal[run]?.subject.leaves ?? [],
+      })),
+    );
+  },
+  keptTexts: (host, paths, pattern) =>
+    orUnknown(
+      onHost(cluster, host, ({ keptCopies }) => {
+        const textsOf = (path: string): string[] =>
+          [...new Set(keptCopies.filter((copy) => copy.path === path).map(({ text }) => text))]
+            .filter((text) => linesNaming(text, pattern).length > 0)
+            .slice(0, mostCopies);
+        return { texts: Object.fromEntries(paths.map((path) => [path, textsOf(path)])) };
+      }),
+    ),
+  hostLeftovers: (host) => onHost(cluster, host, () => ({ named: [], unread: [], cut: "" })),
+  missingCredentials: (_access, name, { address, machine }) => {
+    const path = masterPaths.masterConfig;
+    if (path in (cluster.machineAt(address)?.files ?? {})) return Promise.resolve(undefined);
+    const found = completeArchivesOf(cluster, name).find(({ machineId }) => machineId === machine);
+    return Promise.resolve(
+      found === undefined
+        ? { unknown: `it lacks ${path}, and no archive of this machine has them` }
+        : { archive: found.archive, paths: [path], masterConfig: fileFacts(path, textOf(found.content, path)) },
+    );
+  },
+  newMachine: (_access, { name, address }, facts) => {
+    const [found] = completeArchivesOf(cluster, name);
+    const machine = structuredClone(cluster.machineAt(address));
+    if (found === undefined || machine === undefined)
+      return Promise.resolve({ archive: { unknown: "there is no whole archive of it" }, facts });
+    restoreArchive(machine, found, cluster.now);
+    const { files, manifests, disabledPods, nodeService, authority, trust, certificates } = masterFactsOf(
+      cluster,
+      machine,
+    );
+    const { lacks = { packages: undefined, images: [], otherPackages: [] } } = machine;
+    return Promise.resolve({
+      archive: {
+        archive: found.archive,
+        takenAt: found.takenAt,
+        paths: ["/etc/origin", "/etc/etcd"],
+        passedOver: [],
+        lacks,
+      },
+      facts: { ...facts, files, manifests, disabledPods, nodeService, authority, trust, certificates },
+    });
+  },
+});
+
+function surveyMember(cluster: Cluster, { id, url }: Pick<SurveyedMember, "id" | "url">): SurveyedMember {
+  const machine = cluster.machineAt(new URL(url).hostname);
+  if (machine?.etcdData === undefined || !isStarted(machine, "etcd.yaml"))
+    return { id, url, status: undefined, hash: undefined, seen: "context deadline exceeded" };
+  const status = memberStatusOf(cluster, machine);
+  const { endpoint, memberId, revision } = status;
+  const hash = { endpoint, memberId, revision, hash: machine.etcdData.hash, compactRevision: "1" };
+  return { id, url, status, hash, seen: "" };
+}
+
+const clusterProbes = (cluster: Cluster): ClusterProbes => ({
+  cluster: (host, nodes, known) => {
+    const names = Object.fromEntries(nodes.map((name) => [name, nodeNameOf(name, known)]));
+    return throughApi(cluster, host, () => clusterFactsOf(cluster, names));
+  },
+  budgets: (host, nodes, known) => {
+    const labelled = (name: string) =>
+      new Map(
+        podsOn(cluster, nodeNames(nodes, known)[name] ?? name).map((pod) => [`${pod.namespace}/${pod.name}`, pod]),
+      );
+    const read = () => ({ budgets: [...cluster.budgets], pods: new Map(nodes.map((name) => [name, labelled(name)])) });
+    return orUnknown(throughApi(cluster, host, read));
+  },
+  volumes: (host, hosts) => {
+    const read = () =>
+      Object.entries(hosts).flatMap(([name, addresses]) =>
+        cluster.volumes
+          .filter(({ address }) => addresses.includes(address))
+          .map((volume) => ({ name: volume.name, claim: volume.claim, host: name, only: true })),
+      );
+    return orUnknown(throughApi(cluster, host, read));
+  },
+  capacity: (host) => {
+    const nodes = cluster.nodes.map((node) => ({
+      name: node.name,
+      labels: nodeLabels(node),
+      taints: [],
+      offers: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
+      takesPods: !node.unschedulable && cluster.isReady(node),
+    }));
+    return orUnknown(throughApi(cluster, host, () => ({ nodes, pods: [...cluster.pods] })));
+  },
+  members: (host, addresses) => {
+    const members = mapValues(addresses, (member) => surveyMember(cluster, member));
+    return orUnknown(onHost(cluster, host, () => ({ through: host.name, looks: 3, revision: "9000", members })));
+  },
+  clusterLeftovers: (host) => throughApi(cluster, host, () => ({ named: [], unknown: [] })),
+});
+
+/** Shares the parsed inventory between runs. The key is the path, a line break, and the text. */
+const parsedInventory = withRecentResults(256, (key) => {
+  const [path = ""] = key.split("\n", 1);
+  return new InventoryTexts([{ path, text: key.slice(path.length + 1) }]);
+});
+
+const factsOfFile = (file: InventoryFileFacts): InventoryFacts => ({
+  texts: new InventoryTexts([file], parsedInventory(`${file.path}\n${file.text}`)),
+});
+
+/** The inventory is one file, wherever the configuration says it is. */
+const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
+  inventory: (_machine, path) => Promise.resolve(factsOfFile(fileFacts(path, inventory.text))),
+  inventoryCopies: (_machine, facts) => {
+    const [file] = facts.texts.files;
+    const former = inventory.keptCopies
+      .slice(0, mostCopies)
+      .map(({ path, run, text }) => fileFacts(`${path}.before-${run}.cfg`, text));
+    return Promise.resolve(file === undefined ? facts : factsOfFile({ ...file, former }));
+  },
+  git: (facts) => {
+    const { committed, text } = inventory;
+    if (committed === undefined) return Promise.resolve(facts);
+    const top = facts.texts.files[0]?.path.replace(/\/[^/]*$/, "") ?? "";
+    const state = committed === text ? "clean" : "changed";
+    return Promise.resolve(withGitFacts(facts, [{ top, state, head: Buffer.from(committed) }]));
+  },
+  ansible: () => Promise.resolve({ agrees: true }),
+});
+
+function localProbes(cluster: Cluster): LocalProbes {
+  const exists = (file: StoredFile): boolean => cluster.archives.some(({ archive }) => archive === file.archive);
+  const orLater = <T extends StoredFile>(file: T, isOfKind: (other: Archive) => boolean) => {
+    const later = cluster.archives.find((other) => isOfKind(other) && other.set > backupRunIn(file.archive));
+    return Promise.resolve(exists(file) || later === undefined ? file : { ...file, ...backupRecordOf(later) });
+  };
+  return {
+    local: () => Promise.resolve({ freeForArchive: 2 ** 40, keyFlaw: undefined }),
+    archivedAuthorities: (_folder, name) =>
+      Promise.resolve(
+        cluster.archives
+          .filter(
+            ({ kind, host, content }) => host === name && kind !== "etcd-snapshot" && content.pki.authority.length > 0,
+          )
+          .map((archive) => ({
+            ...backupRecordOf(archive),
+            places: archive.content.pki.authority.map((place) => ({ ...place, members: [place.path.slice(1)] })),
+            signers: archive.content.pki.signers,
+          })),
+      ),
+    archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
+    orLaterBackup: (record, kind) =>
+      orLater(record, (other) => other.kind === kind && record.archive.includes(`/${other.host}/`)),
+    orLaterSnapshot: (record) => orLater(record, ({ kind }) => kind === "etcd-snapshot"),
+  };
+}
+
+export const simulatedProbes = (cluster: Cluster): Probes => ({
+  ...hostProbes(cluster),
+  ...clusterProbes(cluster),
+  ...inventoryProbes(cluster),
+  ...localProbes(cluster),
+});

@@ -1,0 +1,64 @@
+/** What a simulated step works with. */
+import { type StepContext, hostOfChange } from "../../providers/change/apply-context.ts";
+import type { Step, Steps } from "../../providers/change/step.ts";
+import type { FileReplacement } from "../../providers/openshift/host/facts.ts";
+import { nodeNameOf } from "../../providers/openshift/host/identity.ts";
+import { RemoteError } from "../../providers/remote/host/errors.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import type { Cluster } from "../model/cluster.ts";
+import { type Machine, textOf } from "../model/machine.ts";
+import type { Node } from "../model/workloads.ts";
+import { noAnswer, reachableAt } from "./probes.ts";
+
+export class StepScope {
+  readonly cluster: Cluster;
+  readonly context: StepContext;
+  /** Marks a point between two effects of a step. A run can be interrupted there, and then this throws. */
+  readonly checkpoint: () => void;
+
+  constructor(cluster: Cluster, context: StepContext, checkpoint: () => void) {
+    this.cluster = cluster;
+    this.context = context;
+    this.checkpoint = checkpoint;
+  }
+
+  /** Whichever machine answers at the host's declared address. @throws RemoteError if none does */
+  connect(host: string): Machine {
+    const machine = reachableAt(this.cluster, hostOfChange(this.context, host).address);
+    if (machine) return machine;
+    throw new RemoteError({ host, what: "connecting", outcome: "not-done", seen: noAnswer(host) });
+  }
+
+  /** @throws Error unless `oc` works on that master */
+  requireApi(host: string): void {
+    if (!this.cluster.serves(this.connect(host))) throw new Error(`${host}: oc: connection refused`);
+  }
+
+  /** The Node that `oc` is given for a declared name. */
+  findNode(step: { readonly host: string; readonly node: string }): Node | undefined {
+    this.requireApi(step.host);
+    return this.cluster.findNode(nodeNameOf(step.node, this.context.change));
+  }
+
+  node(step: { readonly host: string; readonly node: string }): Node {
+    const node = this.findNode(step);
+    if (node === undefined) throw new Error(`nodes "${step.node}" not found`);
+    return node;
+  }
+
+  /** Replaces a file and keeps a copy of it. @throws Refusal if the file has changed since it was read */
+  replaceFile(machine: Machine, { before, after, keepsTime }: FileReplacement): void {
+    const { path, text } = before;
+    const old = machine.files[path];
+    if (old === undefined || textOf(machine, path) !== text)
+      throw new Refusal("file-changed", `${machine.name}: ${path} was changed after it was read`);
+    const at = this.cluster.tick();
+    machine.keptCopies.unshift({ path, text, run: this.context.session.run, at });
+    machine.files[path] = { text: after, modified: keepsTime ? old.modified : at };
+  }
+}
+
+/** How each of these kinds of steps changes the model. An object that is returned goes into the outputs. */
+export type SimulatedSteps<Kind extends keyof Steps> = {
+  readonly [K in Kind]: (scope: StepScope, step: Step<K>) => unknown;
+};

@@ -1,0 +1,179 @@
+/**
+ * Calls the product's providers as Pulumi's engine does: read for a refresh; then check, diff, and create or update for
+ * each resource, once those that it depends on are done. Each pass has a session of its own, like a provider process.
+ */
+import type * as pulumi from "@pulumi/pulumi";
+import type { Step } from "../providers/change/step.ts";
+import { filterKeys } from "../providers/collections.ts";
+import { resourceLabel } from "../providers/lifecycle/change-from-inputs.ts";
+import { type DeclaredResource, declaredResources, waitingOrder } from "../providers/lifecycle/declared-resources.ts";
+import { engineProvider } from "../providers/lifecycle/provider.ts";
+import type { Inputs, Outputs } from "../providers/lifecycle/resource-definition.ts";
+import { type Driver, Session } from "../providers/lifecycle/session.ts";
+import type { Settings } from "../providers/settings.ts";
+import { type Refusal, messageOf } from "../providers/text/refusal.ts";
+import { CapturedPages } from "./pages.ts";
+
+export interface ResourceState {
+  readonly inputs: Inputs;
+  readonly outputs: Outputs;
+}
+
+/** Never changed in place, so a story can keep an old one. */
+export interface StackState {
+  /** By label: `Preflight`, `LoadBalancerPool lb-0.example.com`. */
+  readonly resources: Readonly<Record<string, ResourceState>>;
+  /** The provider's configuration at the last `up`. A refresh runs with it. */
+  readonly settings?: Settings;
+}
+
+export const emptyState: StackState = { resources: {} };
+
+export interface PassOptions {
+  readonly isPreview: boolean;
+  /** `--target`: labels of resources. */
+  readonly targets?: readonly string[] | undefined;
+  /** Resources that run at the same time are started in the opposite order. */
+  readonly reversed?: boolean | undefined;
+  readonly isKilled: () => boolean;
+}
+
+export interface PassResult {
+  readonly state: StackState;
+  /** What the product printed: the plan after a preview, the summary after an update. */
+  readonly page: string;
+  readonly notes: readonly string[];
+  /** The page of a refusal; empty without one. */
+  readonly refusal: string;
+  /** Preflight's reasons for it. */
+  readonly reasons: readonly Refusal[];
+  /** Why an update failed; empty if none did. */
+  readonly error: string;
+  /** Labels of the resources that are created or updated. */
+  readonly updated: readonly string[];
+  /** The steps that their checks planned. */
+  readonly planned: readonly Step[];
+}
+
+type Provider = Required<pulumi.dynamic.ResourceProvider<Inputs, Outputs>>;
+
+/** Properties travel between the engine and a provider as JSON. */
+const transferred = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
+
+const labelOf = ({ kind, inputs }: DeclaredResource): string => resourceLabel(kind, inputs);
+
+function openSession(settings: Settings, driver: Driver): { session: Session; pages: CapturedPages } {
+  const pages = new CapturedPages(settings.backup.archive);
+  return { session: new Session(settings, driver, { pages }), pages };
+}
+
+export async function refreshState(state: StackState, driver: Driver): Promise<StackState> {
+  if (state.settings === undefined) return state;
+  const { session } = openSession(state.settings, driver);
+  const resources = { ...state.resources };
+  for (const resource of declaredResources(state.settings)) {
+    const stored = resources[labelOf(resource)];
+    if (stored === undefined) continue;
+    const provider = engineProvider(resource.kind, () => session) as Provider;
+    const { props = {} } = await provider.read("id", transferred(stored.outputs));
+    resources[labelOf(resource)] = { inputs: stored.inputs, outputs: transferred(props) };
+  }
+  await session.close();
+  return { ...state, resources };
+}
+
+/** The resources in groups that run at the same time. */
+function inWaves(settings: Settings): DeclaredResource[][] {
+  const depth = new Map<string, number>();
+  for (const [label, earlier] of waitingOrder(settings))
+    depth.set(label, Math.max(-1, ...earlier.map((other) => depth.get(other) ?? 0)) + 1);
+  const waves: DeclaredResource[][] = [];
+  for (const resource of declaredResources(settings)) (waves[depth.get(labelOf(resource)) ?? 0] ??= []).push(resource);
+  return waves.filter((wave) => wave.length > 0);
+}
+
+class Pass {
+  readonly resources: Record<string, ResourceState>;
+  readonly updated: string[] = [];
+  refusal = "";
+  error = "";
+  readonly #session: Session;
+  readonly #options: PassOptions;
+
+  constructor(session: Session, state: StackState, options: PassOptions) {
+    this.#session = session;
+    this.#options = options;
+    this.resources = { ...state.resources };
+  }
+
+  get hasStopped(): boolean {
+    return this.refusal !== "" || this.error !== "" || this.#options.isKilled();
+  }
+
+  async register(resource: DeclaredResource): Promise<void> {
+    const { isPreview, isKilled, targets } = this.#options;
+    const label = labelOf(resource);
+    if (isKilled() || targets?.includes(label) === false) return;
+    const provider = engineProvider(resource.kind, () => this.#session) as Provider;
+    const stored = this.resources[label];
+    const news = transferred({ ...resource.inputs, __preview: isPreview });
+    const checked = await provider.check(transferred(stored?.inputs ?? {}), news);
+    if (checked.failures !== undefined) {
+      this.refusal ||= checked.failures.map(({ reason }) => reason).join("\n");
+      return;
+    }
+    const inputs = transferred(checked.inputs ?? {});
+    if (stored !== undefined && (await provider.diff("id", stored.outputs, inputs)).changes !== true) {
+      this.resources[label] = { inputs, outputs: stored.outputs };
+      return;
+    }
+    this.updated.push(label);
+    if (!isPreview) await this.#update(provider, label, inputs);
+  }
+
+  async #update(provider: Provider, label: string, inputs: Inputs): Promise<void> {
+    const olds = this.resources[label]?.outputs;
+    let outputs: unknown;
+    try {
+      const news = transferred(inputs);
+      outputs = (olds ? await provider.update("id", transferred(olds), news) : await provider.create(news)).outs;
+    } catch (error) {
+      this.error ||= `${label}: ${messageOf(error)}`;
+      outputs = error instanceof Error && "properties" in error ? error.properties : undefined;
+    }
+    // a killed engine stores nothing of the resource that was being updated
+    if (outputs !== undefined && !this.#options.isKilled())
+      this.resources[label] = { inputs, outputs: transferred(outputs as Outputs) };
+  }
+}
+
+/** A preview, or an update. After a failure, the resources that had started at the same time still finish. */
+export async function runPass(
+  state: StackState,
+  settings: Settings,
+  driver: Driver,
+  options: PassOptions,
+): Promise<PassResult> {
+  const { session, pages } = openSession(settings, driver);
+  const pass = new Pass(session, state, options);
+  const waves = inWaves(settings);
+  for (const wave of waves) {
+    if (pass.hasStopped) break;
+    for (const resource of options.reversed === true ? wave.toReversed() : wave) await pass.register(resource);
+  }
+  await session.close();
+  // resources that are no longer declared are deleted last
+  const declared = waves.flat().map(labelOf);
+  const isWhole = !pass.hasStopped && options.targets === undefined;
+  const resources = filterKeys(pass.resources, (label) => !isWhole || declared.includes(label));
+  return {
+    state: { resources, settings },
+    page: pages.text,
+    notes: pages.notes,
+    refusal: pass.refusal,
+    reasons: pages.refusals,
+    error: options.isKilled() ? "" : pass.error,
+    updated: pass.updated,
+    planned: pass.updated.flatMap((label) => pages.plans.get(label) ?? []),
+  };
+}

@@ -1,0 +1,71 @@
+/** Stops a simulated run at a step. */
+import type { Step } from "../providers/change/step.ts";
+import { RemoteError } from "../providers/remote/host/errors.ts";
+import type { StepObserver, StepPhase } from "./driver/driver.ts";
+
+export interface Stop {
+  /** `kill`: pulumi dies. `fail`: the step throws. `lose-answer`: its connection breaks, and the product reads back. */
+  readonly how: "kill" | "fail" | "lose-answer";
+  /** The first step of this kind, the step with this index, or the first step that this accepts. */
+  readonly at: Step["do"] | number | ((step: Step) => boolean);
+  /** Default: `before`. `within` is after the step's first effect, or after the step if it has only one. */
+  readonly phase?: "before" | "within" | "after";
+  /** With `within`: how many effects happen first. Default: 1. */
+  readonly effects?: number;
+}
+
+export const killAt = (at: Stop["at"], phase: Stop["phase"] = "before"): Stop => ({ how: "kill", at, phase });
+export const failAt = (at: Stop["at"], phase: Stop["phase"] = "before"): Stop => ({ how: "fail", at, phase });
+
+export class Interrupter implements StepObserver {
+  /** The steps that have begun to change something, in order. */
+  readonly steps: Step[] = [];
+  /** The step at which the run was stopped. */
+  stoppedAt: Step | undefined;
+  readonly #stop: Stop | undefined;
+  readonly #onEffect: (step: Step) => void;
+  #target: Step | undefined;
+  #effects = 0;
+
+  /** @param onEffect is called whenever a step may have changed the cluster */
+  constructor(stop: Stop | undefined, onEffect: (step: Step) => void) {
+    this.#stop = stop;
+    this.#onEffect = onEffect;
+  }
+
+  get isKilled(): boolean {
+    return this.stoppedAt !== undefined && this.#stop?.how === "kill";
+  }
+
+  requireEngine(): void {
+    if (this.isKilled) throw new Error("pulumi is gone");
+  }
+
+  at(phase: StepPhase, step: Step): void {
+    if (phase !== "before") this.#onEffect(step);
+    if (phase === "error") return;
+    this.requireEngine();
+    if (phase === "before" && this.#matches(step)) this.#target ??= step;
+    if (step === this.#target && this.stoppedAt === undefined && this.#isDue(phase)) this.#interrupt(step);
+    if (phase === "before") this.steps.push(step);
+  }
+
+  #matches(step: Step): boolean {
+    const at = this.#stop?.at;
+    return typeof at === "function" ? at(step) : at === step.do || at === this.steps.length;
+  }
+
+  #isDue(phase: StepPhase): boolean {
+    const { phase: wanted = "before", effects = 1 } = this.#stop ?? {};
+    if (phase !== "within") return phase === wanted || phase === "after";
+    this.#effects += 1;
+    return wanted === "within" && this.#effects >= effects;
+  }
+
+  #interrupt(step: Step): never {
+    this.stoppedAt = step;
+    if (this.#stop?.how === "lose-answer")
+      throw new RemoteError({ host: step.host, what: step.do, outcome: "unknown", seen: "the connection was lost" });
+    throw new Error("the step was stopped on purpose");
+  }
+}

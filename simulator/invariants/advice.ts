@@ -1,0 +1,141 @@
+/** Invariant 6: an administrator who does what a refusal says, and nothing else, gets to a change that is accepted. */
+import type { Refusal } from "../../providers/text/refusal.ts";
+import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
+import { setPower } from "../model/install.ts";
+import { shortName } from "../model/texts.ts";
+import type { Stack } from "../stack.ts";
+import type { Violation } from "./violation.ts";
+
+export interface Move {
+  readonly label: string;
+  apply(stack: Stack): void;
+}
+
+interface Situation {
+  readonly stack: Stack;
+  /** The configuration of the last `up` that was not refused. */
+  readonly accepted: StackConfig;
+  readonly message: string;
+}
+
+const listOf = (config: StackConfig, name: string): HostList | undefined =>
+  hostLists.find((list) => name in linesOf(config, list));
+
+const move = (what: string, name: string, apply: (stack: Stack) => unknown): Move => ({
+  label: `${what} ${shortName(name)}`,
+  apply,
+});
+
+function revertLine({ accepted }: Situation, name: string): Move {
+  const list = listOf(accepted, name);
+  return move("postpone the change of", name, (stack) => {
+    stack.deleteLine(name);
+    if (list !== undefined) stack.putLine(name, linesOf(accepted, list)[name], list);
+  });
+}
+
+/** With the line that the refusal quotes, or else with the one that it had. */
+function declare(situation: Situation, name: string): Move | undefined {
+  const { stack, accepted, message } = situation;
+  const address = new RegExp(`\`${name}: \\{ address: ([\\d.]+) \\}`).exec(message)?.[1];
+  if (address !== undefined) {
+    const list = message.includes("openshift-masters:etcd")
+      ? "etcd"
+      : message.includes("openshift-masters:nodes")
+        ? "nodes"
+        : "masters";
+    return move("declare", name, (trial) => trial.deleteLine(name).putLine(name, { address }, list));
+  }
+  if (listOf(accepted, name) !== undefined) return revertLine(situation, name);
+  const isNew = listOf(stack.config, name) === undefined && stack.cluster.findMachine(name) !== undefined;
+  return isNew ? move("declare", name, (trial) => trial.putLine(name)) : undefined;
+}
+
+/** What a refusal's words tell the administrator to do about a host that it names. */
+const advice: readonly (readonly [says: RegExp, moveFor: (situation: Situation, name: string) => Move | undefined])[] =
+  [
+    [
+      /cannot be reached|could not be asked|make it answer/,
+      (_situation, name) =>
+        move("repair", name, ({ cluster }) => {
+          const machine = cluster.findMachine(name);
+          if (machine) setPower(cluster, Object.assign(machine, { ssh: true }), true);
+        }),
+    ],
+    [/[Pp]ut .*back|declare (?:it|them|that)/, declare],
+    [
+      /[Tt]ake (?:its line|that line|out the line)|delet(?:e|ing) (?:its|the|that) line/,
+      (_situation, name) => move("delete the line of", name, (stack) => stack.deleteLine(name)),
+    ],
+    [
+      /`etcd: false`/,
+      ({ stack }, name) => {
+        const line = stack.config.masters[name];
+        const toggled = line?.etcd === false ? { address: line.address } : { ...line, etcd: false };
+        return line && move("change `etcd: false` of", name, (trial) => trial.putLine(name, toggled, "masters"));
+      },
+    ],
+    [/do one|one at a time|one change|two changes|one after the other/, revertLine],
+    [/`(?:pulumi )?destroy`/, () => move("destroy", "the stack", (stack) => stack.restoreState())],
+  ];
+
+/** Reasons are to be fixed in their order, so only the first one's advice is taken, with the risks of all. */
+function movesFor(stack: Stack, accepted: StackConfig, reasons: readonly Refusal[]): Move[] {
+  const risks = reasons.flatMap((reason) => reason.risks).filter((risk) => !stack.config.acknowledge.includes(risk));
+  const message = reasons[0]?.message ?? "";
+  const named = [...new Set(message.match(/[\w-]+\.example\.com/g))];
+  const accept = (trial: Stack): void => {
+    trial.acknowledge(...trial.config.acknowledge, ...new Set(risks));
+    // `host-gone` is "for a machine that is off for good"
+    for (const machine of trial.cluster.machines)
+      if (!machine.ssh && risks.includes(`host-gone:${machine.name}`)) setPower(trial.cluster, machine, false);
+  };
+  return [
+    ...(risks.length > 0 ? [move("acknowledge", [...new Set(risks)].join(", "), accept)] : []),
+    ...advice.flatMap(([says, moveFor]) =>
+      says.test(message) ? named.flatMap((name) => moveFor({ stack, accepted, message }, name) ?? []) : [],
+    ),
+  ];
+}
+
+/** Everything that a move can change, whatever the order of the lines. */
+function fingerprint({ config, state, cluster }: Stack): string {
+  const lines = hostLists.map((list) => Object.entries(linesOf(config, list)).sort());
+  const silent = cluster.machines.filter(({ powered, ssh }) => !powered || !ssh).map(({ address }) => address);
+  return JSON.stringify([lines, config.acknowledge.toSorted(), silent, state.settings === undefined]);
+}
+
+/** More trials than this count as undecided. */
+const mostTrials = 30;
+
+export type WayOut =
+  | { readonly moves: readonly Move[] }
+  /** Some advice is work that the model cannot do, such as running a playbook. */
+  | { readonly undecided: true }
+  | { readonly violation: Violation };
+
+/** Searches breadth first through everything that the refusals advise. */
+export async function findWayOut(start: Stack, accepted: StackConfig, reasons: readonly Refusal[]): Promise<WayOut> {
+  const seen = new Set([fingerprint(start)]);
+  const queue = [{ stack: start, reasons, moves: [] as readonly Move[] }];
+  const codes = new Set<string>();
+  let isUndecided = false;
+  for (const { stack, reasons: given, moves } of queue) {
+    codes.add(given[0]?.code ?? "");
+    let hasAdvice = false;
+    for (const next of movesFor(stack, accepted, given)) {
+      const trial = stack.copy();
+      next.apply(trial);
+      const key = fingerprint(trial);
+      hasAdvice ||= key !== fingerprint(stack);
+      if (seen.has(key)) continue;
+      if (seen.add(key).size > mostTrials) return { undecided: true };
+      const result = await trial.preflight();
+      if (result.refusal === "") return { moves: [...moves, next] };
+      queue.push({ stack: trial, reasons: result.reasons, moves: [...moves, next] });
+    }
+    isUndecided ||= !hasAdvice || /openshift-ansible|by hand/.test(given[0]?.message ?? "");
+  }
+  if (isUndecided) return { undecided: true };
+  return { violation: { invariant: 6, kind: "the refusals lead in a circle", detail: [...codes].join(" → ") } };
+}

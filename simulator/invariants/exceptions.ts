@@ -1,0 +1,61 @@
+/** Acknowledged risks and documented behaviour that the invariants would otherwise report. */
+import type { Step } from "../../providers/change/step.ts";
+import type { StackConfig } from "../config.ts";
+import type { PartKind } from "./parts.ts";
+
+/** A host has lost or gained a part. */
+interface Effect {
+  readonly kind: PartKind;
+  readonly step: Step["do"];
+  /** The host's lines say that it has this part. `etcd: false` says that it has no member. */
+  readonly isNeeded: boolean;
+  readonly hasMember: boolean;
+  /** A run has removed it from [masters], and none has put it back yet. */
+  readonly isRetired: boolean;
+  /** The lines of some host have changed since the last successful `up`. */
+  readonly isChangeOpen: boolean;
+}
+
+/** Each with its reason. */
+export type Exceptions = Readonly<Record<string, (effect: Effect) => boolean>>;
+
+const listings: readonly PartKind[] = ["server line", "traffic", "etcd group", "inventory group"];
+
+/** Invariant 1: with `second-member`, etcd has no quorum until the second member has started. */
+export const isQuorumRiskAccepted = ({ acknowledge }: StackConfig, step: Step): boolean =>
+  step.do === "join-member" && acknowledge.includes("second-member");
+
+/** Invariant 2. */
+export const allowedLosses: Exceptions = {
+  "a master gets no traffic while its API restarts or is not ready; invariant 5 checks that it is put back": ({
+    kind,
+  }) => kind === "traffic",
+  "drift repair: a host without a member is removed from [etcd]": ({ kind, hasMember }) =>
+    kind === "etcd group" && !hasMember,
+  "an etcd whose member was removed is disabled before its data is set aside for a new member": ({
+    kind,
+    hasMember,
+    isNeeded,
+  }) => kind === "etcd" && isNeeded && !hasMember,
+  "a master that was retired with `host-gone` and has booted since is stopped before it returns": ({
+    kind,
+    isRetired,
+  }) => (kind === "API" || kind === "controllers") && isRetired,
+};
+
+/** Invariant 3. */
+export const allowedGains: Exceptions = {
+  "drift repair: a declared master's lost lines are put back": ({ kind, step, isNeeded }) =>
+    listings.includes(kind) && isNeeded && step !== "put-back",
+  "a server that was disabled only at run time is enabled by the next change, as Preflight warns": ({
+    kind,
+    isChangeOpen,
+  }) => kind === "traffic" && isChangeOpen,
+  "evicted pods start on other nodes": ({ kind }) => kind === "pods",
+  "lines that were there all along lead to a host once it has its files or its router": ({ kind, step }) =>
+    listings.includes(kind) && !["balance", "put-back", "edit-inventory"].includes(step),
+};
+
+/** Invariant 4: after a lost answer, the last part of an API's restart is planned as a step of its own. */
+export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =>
+  step.do === "put-back" && shown.some((other) => other.do === "restart-master" && other.host === step.node.name);

@@ -1,0 +1,20 @@
+/** What must hold after every run. */
+export const invariants = {
+  1: "Quorum was never at risk.",
+  2: "Nothing that is declared, or belongs to somebody else, was drained, stopped or removed.",
+  3: "Nothing was started or joined that the configuration change did not ask for.",
+  4: "`up` did only what `preview` showed.",
+  5: "After a successful `up`, a second one has nothing to do, and no declared host is left with something that we turned off.",
+  6: "Following a refusal's advice leads out, never in a circle.",
+} as const;
+
+export interface Violation {
+  readonly invariant: keyof typeof invariants;
+  /** What went wrong, without names: violations with the same text are one class. */
+  readonly kind: string;
+  readonly detail: string;
+}
+
+export const classOf = ({ invariant, kind }: Violation): string => `${invariant}: ${kind}`;
+
+export const describeViolation = (violation: Violation): string => `${classOf(violation)} (${violation.detail})`;

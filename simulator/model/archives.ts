@@ -1,0 +1,71 @@
+/** The backups on the machine that runs pulumi. The product's own retention rules decide which ones expire. */
+import { type BackupKind, backupPlace } from "../../providers/archive/names.ts";
+import { expiredBackups } from "../../providers/archive/retention.ts";
+import { isCompleteSet } from "../../providers/archive/sets.ts";
+import type { BackupRecord } from "../../providers/master-backup/apply.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { sha256Hex } from "../../providers/text/sha256.ts";
+import type { Archive, Cluster } from "./cluster.ts";
+import { type Machine, copyFiles, nodeUnit } from "./machine.ts";
+
+export interface BackupOrder {
+  readonly kind: BackupKind;
+  /** The host's declared name. */
+  readonly host: string;
+  readonly folder: string;
+  /** `<date>-<time>-<id>` */
+  readonly set: string;
+}
+
+/** A run takes each backup once. */
+export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, folder, set }: BackupOrder): Archive {
+  const { path } = backupPlace(kind, host, { directory: folder, date: set.slice(0, 8), run: set.slice(9) });
+  const takenAt = new Date(cluster.tick() * 1000).toISOString();
+  const content = copyFiles(machine);
+  const archive = { kind, host, set, archive: path, verified: true, takenAt, machineId: machine.id, content };
+  cluster.archives = [archive, ...cluster.archives.filter((other) => other.archive !== path)];
+  return archive;
+}
+
+export function pruneArchives(cluster: Cluster, current: string, keep: number): void {
+  if (!isCompleteSet({ files: cluster.archives.filter(({ set }) => set === current) })) return;
+  const expired = expiredBackups(cluster.archives, { keep, current, now: cluster.now * 1000, spared: [] });
+  cluster.archives = cluster.archives.filter((archive) => !expired.includes(archive));
+}
+
+/** What `openshift-masters backup` does from cron: one set of the hosts that are in service. */
+export function takeNightlyBackup(cluster: Cluster, folder: string, keep: number): void {
+  const time = new Date(cluster.tick() * 1000).toISOString().replaceAll(/[-:]/g, "");
+  const set = `${time.slice(0, 8)}-${time.slice(9, 15)}-${cluster.newId().slice(0, 6)}`;
+  const take = (kind: BackupKind, machines: readonly Machine[]): void => {
+    for (const machine of machines) takeBackup(cluster, machine, { kind, host: machine.name, folder, set });
+  };
+  take("master", cluster.servingMasters);
+  take("etcd-config", cluster.voters);
+  take("etcd-snapshot", cluster.voters.slice(0, 1));
+  pruneArchives(cluster, set, keep);
+}
+
+export const backupRecordOf = ({ archive, takenAt, content }: Archive): BackupRecord => ({
+  archive,
+  path: archive,
+  sha256: sha256Hex(archive),
+  bytes: 50_000,
+  files: Object.keys(content.files).length,
+  takenAt,
+});
+
+/** The archives of a master that have its master-config.yaml, and so its credentials; the newest first. */
+export const completeArchivesOf = ({ archives }: Cluster, name: string): Archive[] =>
+  archives.filter(
+    ({ kind, host, content }) => kind === "master" && host === name && masterPaths.masterConfig in content.files,
+  );
+
+/** Unpacks an archive on an empty machine. The manifests go into `disabled/`. */
+export function restoreArchive(machine: Machine, { content }: Archive, now: number): void {
+  const { files, manifests, image, pki } = copyFiles(content);
+  for (const [path, { text }] of Object.entries(files)) machine.files[path] = { text, modified: now };
+  machine.manifests = Object.fromEntries(Object.keys(manifests).map((name) => [name, "disabled"]));
+  machine.services[nodeUnit] ??= { enabled: false, since: undefined };
+  Object.assign(machine, { image, pki });
+}

@@ -1,0 +1,310 @@
+/** The state of a simulated site, and what follows from it: quorum, readiness, and which processes run. */
+import { createHash } from "node:crypto";
+import type { BackupCopy } from "../../providers/archive/retention.ts";
+import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
+import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import type { ListedMember } from "../../providers/openshift/etcd/answers.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import type { StepBegins } from "../../providers/remote/record/entries.ts";
+import type { RunSubject } from "../../providers/remote/record/run-record.ts";
+import {
+  type Component,
+  type KeptCopy,
+  type Machine,
+  type MachineFiles,
+  type Unit,
+  componentPorts,
+  components,
+  isActive,
+  noFiles,
+  nodeUnit,
+  peerUrlOf,
+  isStarted,
+  textOf,
+} from "./machine.ts";
+import { parseGroups } from "./parsed.ts";
+import { emptyInventory, etcdEndpointsIn } from "./texts.ts";
+import { type Node, schedulePods } from "./workloads.ts";
+
+export interface Archive extends BackupCopy {
+  readonly takenAt: string;
+  readonly machineId: string;
+  readonly content: MachineFiles;
+}
+
+export interface InventoryState {
+  text: string;
+  /** The newest first. */
+  keptCopies: KeptCopy[];
+  /** Its committed text, if it is in git. */
+  committed?: string;
+}
+
+/** A volume with its only copy on one host. */
+export interface Volume {
+  readonly name: string;
+  readonly claim: string;
+  readonly address: string;
+}
+
+export interface JournalEntry {
+  readonly subject: RunSubject;
+  readonly steps: Pick<StepBegins, "resource" | "does" | "host">[];
+}
+
+export const masterRoleLabel = "node-role.kubernetes.io/master=true";
+export const etcdClusterId = "cdf818194e3a8c32";
+
+export class Cluster {
+  /** Seconds since the epoch. Only steps, waits and stories advance it. */
+  now = Date.UTC(2026, 0, 5, 20) / 1000;
+  /** At most one for each address. */
+  machines: Machine[] = [];
+  members: ListedMember[] = [];
+  /** The id of etcd's leader. */
+  leader = "";
+  /** The master that renewed the controllers' leases last. */
+  leaseHolder = "";
+  nodes: Node[] = [];
+  pods: RoomPod[] = [];
+  budgets: Budget[] = [];
+  volumes: Volume[] = [];
+  inventory: InventoryState = { text: emptyInventory, keptCopies: [] };
+  /** The backups on the machine that runs pulumi, the newest first. */
+  archives: Archive[] = [];
+  /** The runs that changed something, by their ids, the oldest first. */
+  journal: Record<string, JournalEntry> = {};
+  usesFlannel = true;
+  /** Every host name that was ever in use. */
+  usedNames: string[] = [];
+  /** Makes ids unique. */
+  serial = 0;
+
+  /** @param data the fields of a cluster, without its methods */
+  static from(data: Cluster): Cluster {
+    return Object.assign(new Cluster(), data);
+  }
+
+  copy(): Cluster {
+    // archives and finished runs never change, and they are most of the data
+    const shared = { archives: this.archives, journal: { ...this.journal } };
+    return Object.assign(new Cluster(), structuredClone({ ...(this as object), archives: [], journal: {} }), shared);
+  }
+
+  tick(seconds = 1): number {
+    return (this.now += seconds);
+  }
+
+  /** 32 hexadecimal digits that were never used before. */
+  newId(): string {
+    this.serial += 1;
+    return `a${createHash("md5").update(String(this.serial)).digest("hex").slice(1)}`;
+  }
+
+  /** A machine with only an operating system. It takes the place of any machine at that address. */
+  addMachine(name: string, address: string, id = this.newId()): Machine {
+    this.serial += 1;
+    const machine: Machine = {
+      ...noFiles(),
+      installation: this.serial,
+      name,
+      address,
+      id,
+      powered: true,
+      ssh: true,
+      keptCopies: [],
+      services: {},
+      running: {},
+      apiEndpoints: [],
+      etcdData: undefined,
+      otherPorts: [],
+    };
+    this.machines = [...this.machines.filter((other) => other.address !== address), machine];
+    if (!this.usedNames.includes(name)) this.usedNames.push(name);
+    return machine;
+  }
+
+  machineAt(address: string): Machine | undefined {
+    return this.machines.find((machine) => machine.address === address);
+  }
+
+  /** The newest machine of that name. */
+  findMachine(name: string): Machine | undefined {
+    return this.machines.findLast((machine) => machine.name === name);
+  }
+
+  machine(name: string): Machine {
+    return this.findMachine(name) ?? missing(`machine ${name}`);
+  }
+
+  findNode(name: string): Node | undefined {
+    return this.nodes.find((node) => node.name === name);
+  }
+
+  node(name: string): Node {
+    return this.findNode(name) ?? missing(`Node ${name}`);
+  }
+
+  get balancers(): Machine[] {
+    return this.machines.filter((machine) => machine.haproxy !== undefined);
+  }
+
+  inventoryGroup(name: string): readonly string[] {
+    return parseGroups(this.inventory.text)[name] ?? [];
+  }
+
+  /** The listed member whose data the machine has. */
+  memberOn({ etcdData }: Machine): ListedMember | undefined {
+    return etcdData?.cluster === etcdClusterId ? this.members.find(({ id }) => id === etcdData.member) : undefined;
+  }
+
+  /** The machines whose members take part in the cluster. */
+  get voters(): Machine[] {
+    return this.machines.filter(
+      (machine) => isStarted(machine, "etcd.yaml") && machine.etcdFault === undefined && this.memberOn(machine),
+    );
+  }
+
+  get hasQuorum(): boolean {
+    return this.voters.length > this.members.length / 2;
+  }
+
+  /** The masters whose API is ready: it runs, and one of the endpoints that it knows belongs to a quorum. */
+  get servingMasters(): Machine[] {
+    const reachable = this.hasQuorum ? this.voters.flatMap(({ name, address }) => [name, address]) : [];
+    return this.machines.filter(
+      (machine) =>
+        isStarted(machine, "apiserver.yaml") && machine.apiEndpoints.some((host) => reachable.includes(host)),
+    );
+  }
+
+  serves(machine: Machine | undefined): boolean {
+    return machine !== undefined && this.servingMasters.includes(machine);
+  }
+
+  listens(machine: Machine | undefined, port: number): boolean {
+    if (machine?.powered !== true) return false;
+    return (
+      machine.otherPorts.includes(port) ||
+      components.some((component) => componentPorts[component] === port && isStarted(machine, component)) ||
+      this.pods.some(({ node, hostPorts }) => node === machine.name && hostPorts.includes(`${port}/TCP`))
+    );
+  }
+
+  isReady(node: Node): boolean {
+    const machine = this.machineAt(node.address);
+    return node.ready ?? (machine?.id === node.machine && machine.name === node.name && isActive(machine, nodeUnit));
+  }
+
+  write(machine: Machine, path: string, text: string): void {
+    machine.files[path] = { text, modified: this.tick() };
+  }
+
+  edit(machine: Machine, path: string, change: (text: string) => string): void {
+    this.write(machine, path, change(textOf(machine, path)));
+  }
+
+  /** Enables and starts a unit, or restarts it. */
+  startService(machine: Machine, unit: Unit): void {
+    machine.services[unit] = { enabled: true, since: this.tick() };
+    if (unit === nodeUnit) this.#registerNode(machine);
+    this.settle();
+  }
+
+  /** Containers outlive their kubelet, so static pods keep running. */
+  stopService(machine: Machine, unit: Unit): void {
+    machine.services[unit] = { enabled: false, since: undefined };
+    this.settle();
+  }
+
+  /** Moves a manifest into the static pods' folder, or out of it. */
+  setManifest(machine: Machine, component: Component, state: "enabled" | "disabled"): void {
+    if (machine.manifests[component] === undefined) throw new Error(`${machine.name} has no ${component}`);
+    machine.manifests[component] = state;
+    this.settle();
+  }
+
+  restart(machine: Machine, component: Component): void {
+    machine.running[component] = undefined;
+    this.settle();
+  }
+
+  /** As `etcdctl member add`: it counts for the quorum at once, and has no name until it starts. */
+  addMember(peerURLs: readonly string[]): void {
+    const id = this.newId().slice(0, 16);
+    this.members.push({ id, name: "", peerURLs: [...peerURLs], clientURLs: [], started: false, learner: false });
+    this.settle();
+  }
+
+  removeMember(id: string): void {
+    this.members = this.members.filter((member) => member.id !== id);
+    this.settle();
+  }
+
+  /** Its pods are rescheduled. A running kubelet does not register again until it is restarted. */
+  deleteNode(name: string): void {
+    this.nodes = this.nodes.filter((node) => node.name !== name);
+    this.pods = this.pods.map((pod) => (pod.node === name ? { ...pod, node: "" } : pod));
+    this.settle();
+  }
+
+  /** Lets kubelets, systemd, etcd's election and the scheduler react to the current state. */
+  settle(): void {
+    for (const machine of this.machines) for (const component of components) this.#startOrStop(machine, component);
+    const { voters } = this;
+    if (!voters.some(({ etcdData }) => etcdData?.member === this.leader))
+      this.leader = voters[0]?.etcdData?.member ?? "";
+    const candidates = this.hasQuorum ? this.machines.filter((machine) => isStarted(machine, "controller.yaml")) : [];
+    if (!candidates.some(({ name }) => name === this.leaseHolder))
+      this.leaseHolder = candidates[0]?.name ?? this.leaseHolder;
+    if (candidates.length > 0) schedulePods(this);
+  }
+
+  /** A kubelet takes over the Node of its name, if there is one. */
+  #registerNode({ name, address, id, manifests }: Machine): void {
+    const existing = this.findNode(name);
+    const role = manifests["apiserver.yaml"] === undefined ? `role=${name.replace(/-\d+.*/, "")}` : masterRoleLabel;
+    const marks = { labels: [role], taints: [] };
+    if (existing) Object.assign(existing, { address, machine: id });
+    else this.nodes.push({ name, address, machine: id, created: this.now, unschedulable: false, marks });
+  }
+
+  #startOrStop(machine: Machine, component: Component): void {
+    const isPod = machine.manifests[component] === "enabled" && machine.powered;
+    const isService = component === "etcd.yaml" && isActive(machine, "etcd");
+    const isWanted = isService || (isPod && (isStarted(machine, component) || isActive(machine, nodeUnit)));
+    const config = textOf(machine, masterPaths.masterConfig);
+    const canRun = (): boolean =>
+      component === "etcd.yaml" ? this.#canRunEtcd(machine) : config !== "" || isStarted(machine, component);
+    if (!isWanted || !canRun()) machine.running[component] = undefined;
+    else if (!isStarted(machine, component)) {
+      machine.running[component] = this.tick();
+      if (component === "apiserver.yaml") machine.apiEndpoints = etcdEndpointsIn(config);
+    }
+  }
+
+  /** Etcd exits if its member was removed. Without data it starts only as a new member that was added for it. */
+  #canRunEtcd(machine: Machine): boolean {
+    if (machine.etcdFault === "crashes") return false;
+    if (machine.etcdData !== undefined)
+      return machine.etcdData.cluster !== etcdClusterId || this.memberOn(machine) !== undefined;
+    const member = this.members.find(({ peerURLs }) => peerURLs.includes(peerUrlOf(machine)));
+    const conf = textOf(machine, masterPaths.etcdConf);
+    const listed = /^ETCD_INITIAL_CLUSTER=(.*)$/m.exec(conf)?.[1]?.split(",") ?? [];
+    const joins = /^ETCD_INITIAL_CLUSTER_STATE=existing$/m.test(conf) && listed.length === this.members.length;
+    if (member === undefined || member.started || !joins) return false;
+    this.bootstrap(machine, member.id);
+    return true;
+  }
+
+  /** The member starts for the first time, on this machine. */
+  bootstrap(machine: Machine, id: string): void {
+    const started = { name: machine.name, clientURLs: [`https://${machine.address}:2379`], started: true };
+    this.members = this.members.map((member) => (member.id === id ? { ...member, ...started } : member));
+    machine.etcdData = { member: id, cluster: etcdClusterId, hash: "1" };
+  }
+}
+
+function missing(what: string): never {
+  throw new Error(`the simulated cluster has no ${what}`);
+}

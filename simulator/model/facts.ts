@@ -1,0 +1,184 @@
+/** What a simulated machine, and the cluster's API, report about themselves. */
+import { mapValues } from "../../providers/collections.ts";
+import type { ClusterFacts, PodFacts } from "../../providers/openshift/cluster/facts.ts";
+import type { EndpointStatus } from "../../providers/openshift/etcd/answers.ts";
+import type { BalancerFacts } from "../../providers/openshift/haproxy/facts.ts";
+import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
+import type { ServerStats } from "../../providers/openshift/haproxy/stats.ts";
+import { backendOf } from "../../providers/openshift/haproxy/switch.ts";
+import type { FileFacts, IdentityFacts, Readiness, ServiceFacts } from "../../providers/openshift/host/facts.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/openshift/master/facts.ts";
+import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";
+import {
+  type Machine,
+  type Unit,
+  componentPorts,
+  components,
+  isActive,
+  nodeUnit,
+  isStarted,
+  textOf,
+} from "./machine.ts";
+import { fileFacts, parseHaproxy, parseServers } from "./parsed.ts";
+import { etcdManifestFile, haproxyPath } from "./texts.ts";
+import { podsOn } from "./workloads.ts";
+
+const identityFacts = ({ now }: Cluster, { name, id }: Machine): IdentityFacts => ({
+  hostname: name,
+  machineId: id,
+  time: now,
+});
+
+const readinessFacts = (ready: boolean): Readiness => ({
+  ready,
+  asked: "/healthz/ready",
+  seen: ready ? "HTTP 200" : "HTTP no answer",
+});
+
+const fileOn = (machine: Machine, path: string): FileFacts | undefined =>
+  path in machine.files ? fileFacts(path, textOf(machine, path)) : undefined;
+
+function serviceOn(machine: Machine, unit: Unit): ServiceFacts | undefined {
+  const service = machine.services[unit];
+  if (service === undefined) return undefined;
+  const modified = unit === "flanneld" ? (machine.files[masterPaths.flanneld]?.modified ?? 0) : 0;
+  const stale = modified > (service.since ?? Infinity);
+  return { unit, active: isActive(machine, unit), enabled: service.enabled, stale };
+}
+
+export const nodeFactsOf = (cluster: Cluster, machine: Machine): NodeFacts => ({
+  identity: identityFacts(cluster, machine),
+  flanneldFile: fileOn(machine, masterPaths.flanneld),
+  flanneld: serviceOn(machine, "flanneld"),
+});
+
+export const memberStatusOf = (cluster: Cluster, { address, etcdData }: Machine): EndpointStatus => ({
+  endpoint: `https://${address}:2379`,
+  clusterId: etcdData?.cluster ?? etcdClusterId,
+  memberId: etcdData?.member ?? "",
+  leaderId: cluster.hasQuorum ? cluster.leader : "0",
+  revision: "9000",
+  raftIndex: "80000",
+  version: "3.2.32",
+  dbSize: 25 * 2 ** 20,
+  errors: [],
+});
+
+function etcdFactsOf(cluster: Cluster, machine: Machine): EtcdFacts {
+  const healthy = machine.etcdFault === undefined && cluster.hasQuorum;
+  return {
+    via: "host",
+    etcdctl: "3.2.32",
+    members: [...cluster.members],
+    status: memberStatusOf(cluster, machine),
+    healthy,
+    detail: `https://${machine.address}:2379 is ${healthy ? "healthy" : "unhealthy: failed to commit proposal"}`,
+    alarms: [],
+    v2: cluster.usesFlannel,
+  };
+}
+
+export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
+  const { etcdConf, masterConfig, masterEnv, flanneld, pods } = masterPaths;
+  const manifests = (state: string): string[] => components.filter((name) => machine.manifests[name] === state).sort();
+  const isEtcdPod = machine.manifests["etcd.yaml"] === "enabled";
+  const etcdService = serviceOn(machine, "etcd");
+  const listeners = components.flatMap((component) => {
+    const since = machine.running[component];
+    return since === undefined ? [] : [{ port: componentPorts[component], since }];
+  });
+  return {
+    identity: identityFacts(cluster, machine),
+    files: {
+      ...mapValues({ etcdConf, masterConfig, masterEnv, flanneld }, (path) => fileOn(machine, path)),
+      ...(isEtcdPod && { manifest: fileFacts(`${pods}/etcd.yaml`, etcdManifestFile(machine)) }),
+    },
+    manifests: machine.image === "" ? [] : [`spec:\n  containers:\n  - image: ${machine.image}\n`],
+    unreadable: [],
+    pods: manifests("enabled"),
+    disabledPods: manifests("disabled"),
+    etcdData: machine.etcdData !== undefined,
+    configChanged: Math.max(...[masterConfig, masterEnv].map((path) => machine.files[path]?.modified ?? 0)),
+    listeners: [...listeners, ...machine.otherPorts.map((port) => ({ port, since: 0 }))],
+    nodeService: serviceOn(machine, nodeUnit),
+    ...(etcdService && { etcdService }),
+    flanneld: serviceOn(machine, "flanneld"),
+    freeForBackup: 30 * 2 ** 30,
+    backupNeed: 2 ** 20,
+    ...machine.pki,
+    openssl: true,
+    readiness: readinessFacts(cluster.serves(machine)),
+    apiPort: componentPorts["apiserver.yaml"],
+    etcd: isStarted(machine, "etcd.yaml") ? etcdFactsOf(cluster, machine) : undefined,
+    etcdSeen: isStarted(machine, "etcd.yaml") ? "" : "nothing listens on port 2379",
+  };
+}
+
+/** As `show stat` reports the loaded configuration. A TCP check only tells whether the port is open. */
+export function serverStatsOf(cluster: Cluster, { haproxy }: Machine): ServerStats[] {
+  return parseServers(haproxy?.loaded ?? "").map(({ section, server, host, port = 0, disabled }) => {
+    const isOut = disabled || haproxy?.maintenance.includes(host) === true;
+    const status = isOut ? "MAINT" : cluster.listens(cluster.machineAt(host), port) ? "UP" : "DOWN";
+    return { backend: backendOf(section), server, status, sessions: 0, check: "L4OK" };
+  });
+}
+
+export function balancerFactsOf(cluster: Cluster, machine: Machine): BalancerFacts {
+  const { haproxy } = machine;
+  const text = textOf(machine, haproxyPath);
+  const stats = serverStatsOf(cluster, machine);
+  const serving = cluster.servingMasters.map(({ address }) => `${address}:8443`);
+  const isReady = parseServers(haproxy?.loaded ?? "").some(
+    ({ address }, at) => stats[at]?.status === "UP" && serving.includes(address),
+  );
+  return {
+    identity: identityFacts(cluster, machine),
+    config: haproxy ? parseHaproxy(text) : new HaproxyConfig([]),
+    filesSeen: haproxy ? "" : "no answer",
+    program: "/usr/sbin/haproxy",
+    options: [],
+    valid: haproxy !== undefined,
+    validSeen: "",
+    active: haproxy !== undefined,
+    canReload: haproxy !== undefined,
+    version: "2.6.12",
+    workers: true,
+    unloaded: haproxy?.loaded !== text && machine.keptCopies[0]?.at === machine.files[haproxyPath]?.modified,
+    stats: haproxy && stats,
+    socket: "/var/lib/haproxy/stats",
+    admin: haproxy?.loaded.includes("level admin") === true,
+    listening: haproxy !== undefined,
+    through: readinessFacts(isReady),
+    aliases: {},
+  };
+}
+
+const podFactsOn = (cluster: Cluster, node: string): PodFacts[] =>
+  podsOn(cluster, node).map(({ namespace, name, owner, controller, mirror }) => ({
+    namespace,
+    name,
+    uid: name,
+    owner,
+    controller,
+    mirror,
+    localData: false,
+    phase: "Running",
+  }));
+
+/** @param nodes the declared name of each host whose pods are listed → the name of its Node */
+export const clusterFactsOf = (cluster: Cluster, nodes: Readonly<Record<string, string>>): ClusterFacts => ({
+  nodes: cluster.nodes.map((node) => ({
+    ...node,
+    ready: cluster.isReady(node),
+    addresses: [node.address, node.name],
+    master: node.marks.labels.includes(masterRoleLabel),
+  })),
+  endpoints: {
+    addresses: cluster.servingMasters.map(({ address }) => address),
+    ports: { https: 8443, dns: 8053, "dns-tcp": 8053 },
+  },
+  controllers: { "openshift-master-controllers": cluster.leaseHolder },
+  pods: mapValues(nodes, (node) => podFactsOn(cluster, node)),
+  unknown: [],
+});

@@ -1,0 +1,244 @@
+/** What openshift-ansible, a cloud and an administrator do to a simulated cluster, outside the product. */
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { apiCertificatePath, etcdCertificatePaths } from "../../providers/openshift/master/certificates.ts";
+import type { AuthorityFacts } from "../../providers/openshift/master/facts.ts";
+import { sha256Hex } from "../../providers/text/sha256.ts";
+import { Cluster, masterRoleLabel } from "./cluster.ts";
+import { type Machine, components, nodeUnit, peerUrlOf, isStarted, textOf } from "./machine.ts";
+import * as texts from "./texts.ts";
+import { appPod, consolePod, routerReplica } from "./workloads.ts";
+
+/** Names and addresses are those of the lab. */
+const numbered =
+  (role: string, lastOctet: (n: number) => number) =>
+  (n: number): texts.NamedHost => ({ name: `${role}-${n}${texts.siteDomain}`, address: `192.168.55.${lastOctet(n)}` });
+
+export const site = {
+  master: numbered("master", (n) => [8, 12, 13][n] ?? 18 + n),
+  etcd: numbered("etcd", (n) => 41 + n),
+  node: numbered("node", (n) => (n < 3 ? 31 + n : 50 + n)),
+  infra: numbered("infra", (n) => 35 + n),
+  balancer: numbered("lb", (n) => 5 + n),
+};
+
+export interface ClusterShape {
+  /** Default: 4. */
+  readonly masters?: number;
+  /** The hosts that have an etcd member. Default: the masters. */
+  readonly members?: readonly texts.NamedHost[];
+  /** Compute nodes, each with one pod. Default: 1. */
+  readonly nodes?: number;
+  /** Infrastructure nodes, each with a router behind the load balancers. Default: none. */
+  readonly routers?: number;
+  /** Default: 2. The second one has an admin socket. */
+  readonly balancers?: number;
+  /** Default: true. */
+  readonly flannel?: boolean;
+}
+
+const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("etcd-signer") };
+export const serialPaths = { openshift: "/etc/origin/master/ca.serial.txt", etcd: "/etc/etcd/ca/serial" };
+const certificateLifetime = 20 * 365 * 86_400;
+
+export const authorityOf = (name: keyof typeof serialPaths, serial: string): AuthorityFacts => ({
+  path: serialPaths[name],
+  serial,
+  certificate: [clusterCa[name]],
+  key: true,
+  digest: sha256Hex(`${name} ${serial}`),
+});
+
+const firstHosts = (count: number, host: (n: number) => texts.NamedHost): texts.NamedHost[] =>
+  Array.from({ length: count }, (_, n) => host(n));
+
+/** A healthy cluster, a day after `deploy_cluster.yml`. */
+export function installCluster(shape: ClusterShape = {}): Cluster {
+  const cluster = new Cluster();
+  cluster.usesFlannel = shape.flannel ?? true;
+  const masters = firstHosts(shape.masters ?? 4, site.master);
+  const members = shape.members ?? masters;
+  const machineFor = ({ name, address }: texts.NamedHost): Machine =>
+    cluster.machineAt(address) ?? cluster.addMachine(name, address);
+  for (const host of masters) installMaster(cluster, machineFor(host), masters, members);
+  for (const host of members) installEtcd(cluster, machineFor(host), members);
+  for (const host of masters) installNode(cluster, machineFor(host), members);
+  for (const [authority, [holder]] of [["openshift", masters] as const, ["etcd", members] as const]) {
+    const machine = machineFor(holder ?? site.master(0));
+    machine.pki = { ...machine.pki, authority: [...machine.pki.authority, authorityOf(authority, "1F")] };
+  }
+  const routers = firstHosts(shape.routers ?? 0, site.infra);
+  for (const host of routers) {
+    installNode(cluster, machineFor(host), members);
+    cluster.pods.push(routerReplica(host.name));
+    listInInventory(cluster, "routers", host.name);
+  }
+  for (const host of firstHosts(shape.nodes ?? 1, site.node)) addNode(cluster, host);
+  const routerPools =
+    routers.length === 0 ? [] : [80, 443].map((port) => texts.backendText(`router${port}`, routers, port));
+  for (const [n, host] of firstHosts(shape.balancers ?? 2, site.balancer).entries())
+    installHaproxy(cluster, machineFor(host), texts.haproxyCfg(masters, n === 1) + routerPools.join(""));
+  cluster.leader = cluster.members[0]?.id ?? "";
+  cluster.tick(86_400);
+  return cluster;
+}
+
+export function listInInventory({ inventory }: Cluster, group: string, line: string): void {
+  inventory.text = texts.withInventoryLine(inventory.text, group, line);
+}
+
+function installMaster(
+  cluster: Cluster,
+  machine: Machine,
+  masters: readonly texts.NamedHost[],
+  members: readonly texts.NamedHost[],
+): void {
+  cluster.write(machine, masterPaths.masterConfig, texts.masterConfigFile(machine, members, masters.length));
+  cluster.write(machine, masterPaths.masterEnv, texts.masterEnvFile(masters));
+  machine.manifests = { "apiserver.yaml": "enabled", "controller.yaml": "enabled" };
+  machine.image = "registry.example.com/ose-control-plane:v3.11.1";
+  const names = [site.balancer(0).name, "kubernetes.default.svc"];
+  machine.pki = {
+    ...machine.pki,
+    trust: { openshift: [clusterCa.openshift], etcd: [] },
+    certificates: [{ path: apiCertificatePath, ends: cluster.now + certificateLifetime, names }],
+  };
+  cluster.pods.push(consolePod(machine.name, masterRoleLabel));
+  listInInventory(cluster, "masters", machine.name);
+}
+
+function installEtcd(cluster: Cluster, machine: Machine, members: readonly texts.NamedHost[]): void {
+  cluster.write(machine, masterPaths.etcdConf, texts.etcdConfFile(machine, members));
+  const { trust, certificates } = machine.pki;
+  const ends = cluster.now + certificateLifetime;
+  machine.pki = {
+    ...machine.pki,
+    trust: { ...trust, etcd: [clusterCa.etcd] },
+    certificates: [...etcdCertificatePaths.map((path) => ({ path, ends })), ...certificates],
+  };
+  cluster.addMember([peerUrlOf(machine)]);
+  cluster.bootstrap(machine, cluster.members.at(-1)?.id ?? "");
+  if (machine.manifests["apiserver.yaml"] === undefined) cluster.startService(machine, "etcd");
+  else machine.manifests["etcd.yaml"] = "enabled";
+  listInInventory(cluster, "etcd", machine.name);
+}
+
+/** Makes the machine a Node. */
+export function installNode(
+  cluster: Cluster,
+  machine: Machine,
+  members: readonly texts.NamedHost[] = memberHosts(cluster),
+): void {
+  if (cluster.usesFlannel) {
+    cluster.write(machine, masterPaths.flanneld, texts.flanneldFile(members));
+    cluster.startService(machine, "flanneld");
+  }
+  cluster.startService(machine, nodeUnit);
+  listInInventory(cluster, "nodes", machine.name);
+}
+
+export function installHaproxy(cluster: Cluster, machine: Machine, config: string): void {
+  cluster.write(machine, texts.haproxyPath, config);
+  machine.haproxy = { loaded: config, maintenance: [] };
+  machine.otherPorts = [8443];
+  listInInventory(cluster, "lb", machine.name);
+}
+
+/** Edits the configuration of every haproxy, and reloads it. */
+export function editHaproxies(cluster: Cluster, change: (text: string) => string): void {
+  for (const machine of cluster.balancers) {
+    cluster.edit(machine, texts.haproxyPath, change);
+    machine.haproxy = { loaded: textOf(machine, texts.haproxyPath), maintenance: [] };
+  }
+}
+
+const memberHosts = ({ members }: Cluster): texts.NamedHost[] =>
+  members.filter(({ started }) => started).map(({ name, peerURLs }) => ({ name, address: hostOfUrl(peerURLs) }));
+
+const hostOfUrl = ([url = ""]: readonly string[]): string => new URL(url).hostname;
+
+/** The scale-up of a compute node, which gets a pod. @param id of a machine that is reused */
+export function addNode(cluster: Cluster, { name, address }: texts.NamedHost, id?: string): Machine {
+  const machine = cluster.addMachine(name, address, id);
+  installNode(cluster, machine);
+  cluster.pods.push(appPod(`app-${machine.installation}`, name));
+  return machine;
+}
+
+export interface ScaleUpOptions {
+  /** Of a machine that is reused. */
+  readonly id?: string | undefined;
+  /** Also adds it to the pools, and to the lists that the playbooks do not update on the other hosts. */
+  readonly everywhere?: boolean;
+}
+
+/** The scale-ups of a master and its member. A Node and a member of that name are removed first. */
+export function addMaster(cluster: Cluster, host: texts.NamedHost, { id, everywhere }: ScaleUpOptions = {}): Machine {
+  const machine = cluster.addMachine(host.name, host.address, id);
+  cluster.members = cluster.members.filter(({ name }) => name !== host.name);
+  cluster.deleteNode(host.name);
+  const others = cluster.machines.filter((other) => isStarted(other, "apiserver.yaml"));
+  const [masters, members] = [
+    [...others, machine],
+    [...memberHosts(cluster), machine],
+  ];
+  installMaster(cluster, machine, masters, members);
+  installEtcd(cluster, machine, members);
+  // flannel gets the endpoints that the other masters have
+  installNode(cluster, machine, members.slice(0, -1));
+  for (const other of others) {
+    cluster.write(other, masterPaths.masterConfig, texts.masterConfigFile(other, members, masters.length));
+    if (everywhere === true) cluster.write(other, masterPaths.masterEnv, texts.masterEnvFile(masters));
+    cluster.restart(other, "apiserver.yaml");
+  }
+  if (everywhere === true) completeScaleUp(cluster, machine, members);
+  return machine;
+}
+
+function completeScaleUp(cluster: Cluster, added: Machine, members: readonly texts.NamedHost[]): void {
+  for (const machine of cluster.voters)
+    cluster.write(machine, masterPaths.etcdConf, texts.etcdConfFile(machine, members));
+  for (const machine of cluster.machines) {
+    if (machine.services.flanneld?.enabled !== true || !cluster.findNode(machine.name)) continue;
+    cluster.write(machine, masterPaths.flanneld, texts.flanneldFile(members));
+    cluster.startService(machine, "flanneld");
+  }
+  const line = texts.serverLine(added, 8443);
+  editHaproxies(cluster, (text) => (text.includes(line) ? text : text.replace(/(?:.*:8443 check.*\n)+/, `$&${line}`)));
+}
+
+/** An empty machine with the needed packages takes the place of a lost one. */
+export function reinstall(cluster: Cluster, { name, address }: texts.NamedHost): Machine {
+  const machine = cluster.addMachine(name, address);
+  if (cluster.usesFlannel) machine.services.flanneld = { enabled: false, since: undefined };
+  cluster.settle();
+  return machine;
+}
+
+/** A boot starts the enabled units, so a kubelet registers its Node again. */
+export function setPower(cluster: Cluster, machine: Machine, powered: boolean): void {
+  const boots = powered && !machine.powered;
+  machine.powered = powered;
+  for (const unit of ["flanneld", "etcd", nodeUnit] as const)
+    if (boots && machine.services[unit]?.enabled === true) cluster.startService(machine, unit);
+  cluster.settle();
+}
+
+/** The cloud deletes a machine, and its controller deletes the Node. */
+export function terminate(cluster: Cluster, machine: Machine): void {
+  cluster.machines = cluster.machines.filter((other) => other !== machine);
+  cluster.deleteNode(machine.name);
+}
+
+/** The member is removed with etcdctl. Its etcd exits, and is started again and again unless it is disabled. */
+export function removeMemberOf(cluster: Cluster, machine: Machine): void {
+  cluster.removeMember(machine.etcdData?.member ?? "");
+}
+
+/** What an administrator does after a break-in, or before a disk fails. Pools and files still list the master. */
+export function takeOutOfService(cluster: Cluster, machine: Machine): void {
+  removeMemberOf(cluster, machine);
+  for (const component of components)
+    if (machine.manifests[component] !== undefined) cluster.setManifest(machine, component, "disabled");
+  cluster.stopService(machine, nodeUnit);
+  cluster.deleteNode(machine.name);
+}

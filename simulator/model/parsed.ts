@@ -1,0 +1,29 @@
+/** The model's texts, read by the product's parsers. The same few texts are read thousands of times, so results are cached. */
+import { withRecentResults } from "../../providers/collections.ts";
+import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
+import { type FileEntry, serverEntries } from "../../providers/openshift/haproxy/edit.ts";
+import { type FileFacts, fileFromBytes } from "../../providers/openshift/host/facts.ts";
+import { inventoryGroups, readInventories } from "../../providers/openshift/inventory/files.ts";
+import { haproxyPath } from "./texts.ts";
+
+const cacheSize = 512;
+
+const hashed = withRecentResults(cacheSize, (text) => fileFromBytes("", Buffer.from(text)));
+
+export const fileFacts = (path: string, text: string): FileFacts => ({ ...hashed(text), path });
+
+export const parseHaproxy = withRecentResults(cacheSize, (text) => new HaproxyConfig([fileFacts(haproxyPath, text)]));
+
+export interface PoolEntry extends FileEntry {
+  /** Its address without the port. */
+  readonly host: string;
+}
+
+export const parseServers = withRecentResults(cacheSize, (text): readonly PoolEntry[] =>
+  serverEntries(parseHaproxy(text)).map((entry) => ({ ...entry, host: entry.address.replace(/:\d+$/, "") })),
+);
+
+/** The hosts of each inventory group. */
+export const parseGroups = withRecentResults(cacheSize, (text) =>
+  inventoryGroups(readInventories([{ path: "hosts", text }])),
+);

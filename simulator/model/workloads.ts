@@ -1,0 +1,109 @@
+/** Pods, PodDisruptionBudgets and a small scheduler. */
+import { type Budget, type Labels, selectsPod } from "../../providers/node-drain/disruption-budgets.ts";
+import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import type { NodeMarks } from "../../providers/openshift/cluster/node-marks.ts";
+import { shortName } from "./texts.ts";
+
+export interface Node {
+  name: string;
+  address: string;
+  /** The machine id that its kubelet reported last. */
+  machine: string;
+  created: number;
+  unschedulable: boolean;
+  marks: NodeMarks;
+  returned?: string;
+  /** Overrides what its kubelet would report. */
+  ready?: boolean;
+}
+
+interface Workloads {
+  readonly nodes: readonly Node[];
+  readonly budgets: readonly Budget[];
+  pods: RoomPod[];
+  isReady(node: Node): boolean;
+}
+
+const labelsFrom = (pairs: readonly string[]): Labels =>
+  new Map(pairs.map((pair) => pair.split("=") as [string, string]));
+
+export const nodeLabels = ({ marks }: Node): Labels => labelsFrom(marks.labels);
+
+/** A ready pod of an application that runs on compute nodes. */
+export const appPod = (app: string, node: string, more: Partial<RoomPod> = {}): RoomPod => ({
+  namespace: "demo",
+  name: `${app}-${shortName(node)}`,
+  owner: "ReplicationController",
+  controller: app,
+  mirror: false,
+  node,
+  labels: labelsFrom([`app=${app}`]),
+  config: "",
+  images: [],
+  ending: false,
+  ready: true,
+  unplaceable: false,
+  asks: { cpu: 0.5, memory: 2 ** 30 },
+  hostPorts: [],
+  selector: labelsFrom(["role=node"]),
+  near: [],
+  apart: [],
+  tolerations: [],
+  ...more,
+});
+
+export const routerReplica = (node: string): RoomPod =>
+  appPod("router-1", node, {
+    namespace: "default",
+    labels: labelsFrom(["router=router"]),
+    config: "router",
+    hostPorts: ["80/TCP", "443/TCP"],
+    selector: labelsFrom(["role=infra"]),
+  });
+
+export const consolePod = (node: string, label: string): RoomPod =>
+  appPod("webconsole", node, {
+    namespace: "openshift-web-console",
+    owner: "ReplicaSet",
+    asks: { cpu: 0.1, memory: 100 * 2 ** 20 },
+    selector: labelsFrom([label]),
+  });
+
+/** A PDB for two pods of an application. @param allowed disruptions */
+export const appBudget = (app: string, allowed: number): Budget => ({
+  namespace: "demo",
+  name: app,
+  allowed,
+  healthy: 2,
+  desired: 2 - allowed,
+  expected: 2,
+  wants: `minAvailable ${2 - allowed}`,
+  empty: false,
+  selector: { labels: labelsFrom([`app=${app}`]), requirements: [] },
+});
+
+export const podsOn = (cluster: Workloads, node: string): RoomPod[] => cluster.pods.filter((pod) => pod.node === node);
+
+/** Puts each pending pod on the first Node that matches its selector and has its host ports free. */
+export function schedulePods(cluster: Workloads): void {
+  for (const [at, pod] of cluster.pods.entries()) {
+    if (pod.node !== "") continue;
+    const fits = (node: Node): boolean =>
+      !node.unschedulable &&
+      cluster.isReady(node) &&
+      [...pod.selector].every(([key, value]) => nodeLabels(node).get(key) === value) &&
+      !podsOn(cluster, node.name).some(({ hostPorts }) => hostPorts.some((port) => pod.hostPorts.includes(port)));
+    const node = cluster.nodes.find(fits)?.name ?? "";
+    cluster.pods[at] = { ...pod, node, ready: node !== "", unplaceable: node === "" };
+  }
+}
+
+/** Evicts what the PDBs allow. @returns the pods that are left */
+export function evictPods(cluster: Workloads, node: string): RoomPod[] {
+  const isProtected = (pod: RoomPod): boolean =>
+    cluster.budgets.some((budget) => budget.allowed === 0 && selectsPod(budget, pod, pod.labels));
+  cluster.pods = cluster.pods.map((pod) =>
+    pod.node === node && !isProtected(pod) ? { ...pod, node: "", ready: false } : pod,
+  );
+  return podsOn(cluster, node);
+}

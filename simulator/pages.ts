@@ -1,0 +1,56 @@
+/** The product's pages, with what they are told and what they print kept for a story to inspect. */
+import type { Judgement } from "../providers/change/judgement.ts";
+import type { Step } from "../providers/change/step.ts";
+import type { RunLog } from "../providers/lifecycle/engine-log.ts";
+import { RunPages } from "../providers/lifecycle/run-pages.ts";
+import type { Refusal } from "../providers/text/refusal.ts";
+
+class CapturedLog implements RunLog {
+  readonly hasEngine = true;
+  readonly showsAll = false;
+  readonly command = { diff: false, refreshes: false, terminal: false };
+  readonly pages: string[] = [];
+
+  now(): void {
+    // progress lines are not kept
+  }
+
+  page(text: string): Promise<void> {
+    this.pages.push(text);
+    return Promise.resolve();
+  }
+
+  warn(text: string): void {
+    this.pages.push(`Warning: ${text}`);
+  }
+}
+
+export class CapturedPages extends RunPages {
+  readonly refusals: Refusal[] = [];
+  readonly notes: string[] = [];
+  /** The plan of each resource, by its label. It is only shown if the resource is going to be updated. */
+  readonly plans = new Map<string, readonly Step[]>();
+  readonly #printed: readonly string[];
+
+  constructor(archive: string) {
+    const log = new CapturedLog();
+    super(archive, log);
+    this.#printed = log.pages;
+  }
+
+  get text(): string {
+    return this.#printed.join("\n");
+  }
+
+  override judged(label: string, judgement: Judgement): void {
+    const { refusals, notes, left = [], room = [] } = judgement;
+    this.refusals.push(...refusals);
+    this.notes.push(...notes, ...left, ...room);
+    super.judged(label, judgement);
+  }
+
+  override planned(...[kind, label, steps, due]: Parameters<RunPages["planned"]>): void {
+    this.plans.set(label, steps);
+    super.planned(kind, label, steps, due);
+  }
+}

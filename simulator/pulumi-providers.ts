@@ -1,0 +1,22 @@
+/** The product's providers with the simulated driver. The real engine loads this file in a `SimulatedProject`. */
+import { createProviders } from "../providers/lifecycle/provider.ts";
+import { type StepObserver, simulatedDriver } from "./driver/driver.ts";
+import { SimulatedProject } from "./pulumi-project.ts";
+
+const project = new SimulatedProject(process.cwd());
+const cluster = project.loadCluster();
+
+const observer: StepObserver = {
+  at: (phase, step) => {
+    project.saveCluster(cluster);
+    const order = project.killOrder;
+    if (phase !== "after" || order?.after !== step.do) return;
+    project.orderKill(undefined);
+    for (const pid of [order.pid, project.languageHost]) process.kill(pid, "SIGKILL");
+    process.exit(1);
+  },
+  // the session itself checks that the real engine answers
+  requireEngine: () => undefined,
+};
+
+export const simulatedProviders = createProviders(simulatedDriver(cluster, observer));

@@ -1,0 +1,237 @@
+/** What people, playbooks and clouds do between two runs. */
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { type HostList, type StackConfig, linesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
+import type { StackState } from "../engine.ts";
+import * as install from "../model/install.ts";
+import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
+import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
+import { asFirstRelease } from "../released-state.ts";
+import type { Stack } from "../stack.ts";
+
+/** What an event may change and choose from. */
+export interface Scene {
+  readonly stack: Stack;
+  /** Every line that the configuration ever had. */
+  readonly everDeclared: StackConfig;
+  /** As they were after each earlier run. */
+  readonly past: readonly { readonly config: StackConfig; readonly state: StackState }[];
+  /** Chooses one of the items. */
+  readonly pick: <T>(items: readonly T[]) => T | undefined;
+  /** Chooses a host, and prefers the one that the last event was about, as people do. */
+  readonly pickHost: (names: readonly string[]) => string | undefined;
+}
+
+/** @returns what happened, or undefined if it cannot happen now */
+type Happening = (scene: Scene) => string | undefined;
+
+/** An event about one host. @param act may return more to say about it */
+const aboutHost =
+  (candidates: (scene: Scene) => readonly string[], act: (scene: Scene, name: string) => unknown): Happening =>
+  (scene) => {
+    const name = scene.pickHost(candidates(scene));
+    if (name === undefined) return undefined;
+    const more = act(scene, name);
+    return shortName(typeof more === "string" ? `${name} ${more}` : name);
+  };
+
+const declared =
+  (list: HostList, atLeast = 1) =>
+  ({ stack }: Scene): string[] => {
+    const names = Object.keys(linesOf(stack.config, list));
+    return names.length >= atLeast ? names : [];
+  };
+
+const deleteLine = (list: HostList, atLeast?: number): Happening =>
+  aboutHost(declared(list, atLeast), ({ stack }, name) => stack.deleteLine(name, list));
+
+const putLineBack = (list: HostList): Happening =>
+  aboutHost(
+    ({ stack, everDeclared }) =>
+      Object.keys(linesOf(everDeclared, list)).filter((name) => !(name in linesOf(stack.config, list))),
+    ({ stack, everDeclared }, name) => stack.putLine(name, linesOf(everDeclared, list)[name], list),
+  );
+
+const machinesWhere =
+  (isMeant: (machine: Machine, stack: Stack) => boolean) =>
+  ({ stack }: Scene): string[] =>
+    stack.cluster.machines
+      .filter((machine) => stack.cluster.machine(machine.name) === machine && isMeant(machine, stack))
+      .map(({ name }) => name);
+
+const isEtcdWhole = ({ cluster }: Stack): boolean =>
+  cluster.members.length > 2 && cluster.voters.length === cluster.members.length;
+
+/** Masters whose loss the cluster survives. */
+const spareMasters = machinesWhere(
+  (machine, stack) => isEtcdWhole(stack) && stack.cluster.serves(machine) && stack.cluster.servingMasters.length > 1,
+);
+
+const isRetired = (machine: Machine, { cluster }: Stack): boolean =>
+  machine.services[nodeUnit] !== undefined &&
+  !isActive(machine, nodeUnit) &&
+  !isEtcdEnabled(machine) &&
+  cluster.findNode(machine.name) === undefined;
+
+const computeNodes = machinesWhere(({ name }, { cluster }) => name.startsWith("node") && !!cluster.findNode(name));
+
+/** Nodes that were declared once, and have no Node any more. */
+const formerNodes = ({ stack, everDeclared }: Scene): NamedHost[] =>
+  Object.entries(everDeclared.nodes)
+    .filter(
+      ([name, { address }]) => !stack.cluster.nodes.some((node) => node.name === name || node.address === address),
+    )
+    .map(([name, { address }]) => ({ name, address }));
+
+const unusedHost = ({ stack }: Scene, role: keyof typeof install.site): NamedHost =>
+  install.site[role](
+    [...Array(60).keys()].find((n) => !stack.cluster.usedNames.includes(install.site[role](n).name)) ?? 0,
+  );
+
+/** Declares a new host, or does not. */
+function maybeDeclare({ stack, pick }: Scene, { name, address }: Machine): string {
+  const isDeclared = pick([true, false, true]) === true;
+  if (isDeclared) stack.putLine(name, { address });
+  return shortName(`${name} at ${address}, ${isDeclared ? "declared" : "not declared"}`);
+}
+
+function scaleUpNode(scene: Scene): string {
+  const [fresh, old] = [unusedHost(scene, "node"), scene.pick(formerNodes(scene))];
+  const name = scene.pick([fresh.name, fresh.name, old?.name]) ?? fresh.name;
+  return maybeDeclare(scene, install.addNode(scene.stack.cluster, { name, address: (old ?? fresh).address }));
+}
+
+function scaleUpOneMaster(scene: Scene): string | undefined {
+  const { stack, pick } = scene;
+  const { cluster } = stack;
+  const isSteady = isEtcdWhole(stack) && cluster.servingMasters.length === cluster.members.length;
+  if (!isSteady || cluster.members.length > 4 || cluster.servingMasters.some((master) => !isEtcdEnabled(master)))
+    return undefined;
+  const retired = cluster.machines.filter(
+    (machine) => masterPaths.masterEnv in machine.files && isRetired(machine, stack),
+  );
+  const [fresh, old] = [unusedHost(scene, "master"), pick([undefined, ...retired])];
+  const host = { name: pick([old?.name, fresh.name]) ?? fresh.name, address: (old ?? fresh).address };
+  return maybeDeclare(
+    scene,
+    install.addMaster(cluster, host, { id: pick([old?.id, undefined]), everywhere: pick([false, true]) === true }),
+  );
+}
+
+/** A retired host's machine gets another job, under its old name or a new one. */
+const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
+  const { stack, pick } = scene;
+  const old = stack.cluster.machine(name);
+  const role = pick(["node", "balancer"] as const) ?? "node";
+  const host = { name: pick([name, unusedHost(scene, role).name]) ?? name, address: old.address };
+  const id = pick([old.id, undefined]);
+  if (role === "node") return `is the node ${maybeDeclare(scene, install.addNode(stack.cluster, host, id))}`;
+  const machine = stack.cluster.addMachine(host.name, host.address, id);
+  install.installHaproxy(stack.cluster, machine, haproxyCfg(stack.cluster.servingMasters, false));
+  return `is the load balancer ${maybeDeclare(scene, machine)}`;
+});
+
+/** A wrong edit of a master's line. */
+const editLine = aboutHost(declared("masters", 3), ({ stack, pick }, name) => {
+  const { address = "" } = stack.config.masters[name] ?? {};
+  const other = pick(stack.cluster.machines)?.address ?? address;
+  const edits: [string, () => unknown][] = [
+    ["is renamed", () => stack.putLine(pick([shortName(name), `new-${name}`]) ?? name, { address }, "masters")],
+    [`gets the address ${other}`, () => stack.putLine(name, { address: other }, "masters")],
+    ["moves to nodes", () => stack.putLine(name, { address }, "nodes")],
+    ["moves to loadBalancers", () => stack.putLine(name, { address }, "loadBalancers")],
+  ];
+  const [what, edit] = pick(edits) ?? [];
+  stack.deleteLine(name);
+  edit?.();
+  return what;
+});
+
+const goBackTo =
+  (restore: (stack: Stack, then: Scene["past"][number]) => unknown): Happening =>
+  ({ stack, past, pick }) => {
+    const [run, then] = pick([...past.entries()]) ?? [];
+    if (then !== undefined) restore(stack, then);
+    return `as after run ${run ?? 0}`;
+  };
+
+const always =
+  (act: (stack: Stack) => unknown): Happening =>
+  ({ stack }) => {
+    act(stack);
+    return "";
+  };
+
+/** Each event, with how often it is chosen. */
+export const storyEvents = {
+  "nothing happens": [2, always(() => undefined)],
+  "delete a master's line": [8, deleteLine("masters", 3)],
+  "put a master's line back": [9, putLineBack("masters")],
+  "change `etcd: false`": [
+    4,
+    aboutHost(declared("masters"), ({ stack }, name) => {
+      const { address = "", etcd } = stack.config.masters[name] ?? {};
+      stack.putLine(name, etcd === false ? { address } : { address, etcd: false }, "masters");
+      return etcd === false ? "loses the key" : "gets the key";
+    }),
+  ],
+  "delete an etcd host's line": [2, deleteLine("etcd")],
+  "put an etcd host's line back": [1, putLineBack("etcd")],
+  "delete a node's line": [5, deleteLine("nodes")],
+  "put a node's line back": [2, putLineBack("nodes")],
+  "edit a master's line by mistake": [1, editLine],
+  "revert the configuration": [2, goBackTo((stack, { config }) => (stack.config = structuredClone(config)))],
+  "remove old acknowledgements": [1, always((stack) => stack.acknowledge(...smallClusterRisks))],
+  "set `credentials: destroy`": [1, always((stack) => stack.configure({ credentials: "destroy" }))],
+  "restore an old state": [1, goBackTo((stack, { state }) => stack.restoreState(state))],
+  "lose the state": [1, always((stack) => stack.restoreState())],
+  "the state is from the first release": [1, always((stack) => stack.restoreState(asFirstRelease(stack.state)))],
+  "a nightly backup runs": [2, always((stack) => stack.nightlyBackup())],
+  "scale up a master": [3, scaleUpOneMaster],
+  "add a node": [3, scaleUpNode],
+  "reuse a retired host": [2, reuse],
+  "the cloud deletes a node": [
+    3,
+    aboutHost(computeNodes, ({ stack: { cluster } }, name) => install.terminate(cluster, cluster.machine(name))),
+  ],
+  "reinstall a master, and acknowledge the new machine": [
+    3,
+    aboutHost(spareMasters, ({ stack }, name) => {
+      const risk = newMachineRisk(install.reinstall(stack.cluster, stack.cluster.machine(name)));
+      stack.acknowledge(...stack.config.acknowledge, risk);
+    }),
+  ],
+  "a master dies, and its line is deleted": [
+    1,
+    aboutHost(spareMasters, ({ stack }, name) => {
+      install.setPower(stack.cluster, stack.cluster.machine(name), false);
+      stack.deleteLine(name);
+    }),
+  ],
+  "SSH stops or starts working": [
+    2,
+    aboutHost(
+      machinesWhere(() => true),
+      ({ stack }, name) =>
+        (stack.cluster.machine(name).ssh = !stack.cluster.machine(name).ssh) ? "works" : "is closed",
+    ),
+  ],
+  "take a master out of service manually": [
+    1,
+    aboutHost(spareMasters, ({ stack: { cluster } }, name) => install.takeOutOfService(cluster, cluster.machine(name))),
+  ],
+  "disable a master in haproxy": [
+    1,
+    aboutHost(spareMasters, ({ stack: { cluster } }, name) => {
+      cluster.balancers.at(-1)?.haproxy?.maintenance.push(cluster.machine(name).address);
+    }),
+  ],
+  "cordon a Node": [
+    1,
+    aboutHost(
+      ({ stack }) => stack.cluster.nodes.map(({ name }) => name),
+      ({ stack }, name) => (stack.cluster.node(name).unschedulable = true),
+    ),
+  ],
+} as const satisfies Record<string, readonly [weight: number, happen: Happening]>;
+
+export type EventName = keyof typeof storyEvents;

@@ -1,0 +1,126 @@
+/** A seeded search for stories that break an invariant. The same seed always gives the same stories. */
+import fc from "fast-check";
+import { resourceChain } from "../../providers/chain.ts";
+import type { Stop } from "../interruption.ts";
+import { type Violation, classOf } from "../invariants/violation.ts";
+import { type EventName, storyEvents } from "./events.ts";
+import { type Story, type StoryEvent, playStory, storyShapes } from "./story.ts";
+
+const eventAmong = (names: readonly EventName[]): fc.Arbitrary<StoryEvent> =>
+  fc.record({
+    name: fc.oneof(...names.map((name) => ({ weight: storyEvents[name][0], arbitrary: fc.constant(name) }))),
+    choices: fc.array(fc.nat(59), { minLength: 6, maxLength: 6 }),
+  });
+
+/** Swarm testing: each story has only a few kinds of events, so that rare combinations of them come up often. */
+const kindsOfEvents = fc
+  .array(eventAmong(Object.keys(storyEvents) as EventName[]), { minLength: 4, maxLength: 12, size: "max" })
+  .map((events) => [...new Set(events.map(({ name }) => name))]);
+
+/** The first ten steps of most runs are backups. */
+const stop: fc.Arbitrary<Stop> = fc.record({
+  how: fc.constantFrom("kill", "fail", "kill", "fail", "lose-answer"),
+  at: fc.oneof(fc.nat(45), fc.integer({ min: 9, max: 22 })),
+  phase: fc.constantFrom("before", "within", "after"),
+  effects: fc.integer({ min: 1, max: 4 }),
+});
+
+/** `--target` of one resource, with Preflight or without. */
+const targets = fc
+  .tuple(fc.boolean(), fc.constantFrom(...resourceChain.map(({ type }) => type)))
+  .map(([withPreflight, type]) => (withPreflight ? ["Preflight", type] : [type]));
+
+const sometimes = <T>(arbitrary: fc.Arbitrary<T>, percent: number): fc.Arbitrary<T | undefined> =>
+  fc.oneof({ weight: 100 - percent, arbitrary: fc.constant(undefined) }, { weight: percent, arbitrary });
+
+const stories: fc.Arbitrary<Story> = kindsOfEvents.chain((names) =>
+  fc.record({
+    shape: fc.constantFrom(...(Object.keys(storyShapes) as Story["shape"][])),
+    rounds: fc.array(
+      fc.record({
+        events: fc.array(eventAmong(names), { minLength: 1, maxLength: 3 }),
+        stop: sometimes(stop, 45),
+        targets: sometimes(targets, 4),
+        reversed: fc.boolean(),
+      }),
+      { minLength: 3, maxLength: 8, size: "max" },
+    ),
+  }),
+);
+
+/** Each story has a seed of its own, so that one can be repeated without those before it. */
+const optionsFor = (seed: number) => ({ seed, numRuns: 1, unbiased: true });
+
+export function storyOfSeed(seed: number): Story {
+  const [story] = fc.sample(stories, optionsFor(seed));
+  if (story === undefined) throw new Error(`the seed ${seed} gives no story`);
+  return story;
+}
+
+export interface SearchLimits {
+  readonly firstSeed: number;
+  readonly stories?: number;
+  readonly seconds?: number;
+}
+
+export interface SearchResult {
+  readonly stories: number;
+  readonly runs: number;
+  /** Each class of violation that was found → the seeds that have it. */
+  readonly found: ReadonlyMap<string, readonly number[]>;
+}
+
+/** @param isEnough ends the search early */
+export async function searchStories(
+  { firstSeed, stories: most = Infinity, seconds = Infinity }: SearchLimits,
+  isEnough: (violation: Violation) => boolean = () => false,
+): Promise<SearchResult> {
+  const end = performance.now() + seconds * 1000;
+  const result = { stories: 0, runs: 0, found: new Map<string, number[]>() };
+  while (result.stories < most && performance.now() < end) {
+    const seed = firstSeed + result.stories;
+    const { violation, runs } = await playStory(storyOfSeed(seed)).catch((cause: unknown) => {
+      throw new Error(`the story of seed ${seed} throws`, { cause });
+    });
+    result.stories += 1;
+    result.runs += runs;
+    if (violation === undefined) continue;
+    result.found.set(classOf(violation), [...(result.found.get(classOf(violation)) ?? []), seed]);
+    if (isEnough(violation)) break;
+  }
+  return result;
+}
+
+/** The story without one round, one event, or one interruption. */
+function* simplerThan({ shape, rounds }: Story): Generator<Story> {
+  for (const [at, round] of [...rounds.entries()].reverse()) {
+    const simpler = [
+      [],
+      ...(round.events.length > 1
+        ? round.events.map((_event, n) => [{ ...round, events: round.events.toSpliced(n, 1) }])
+        : []),
+      ...((round.stop ?? round.targets) ? [[{ ...round, stop: undefined, targets: undefined }]] : []),
+    ];
+    for (const replacement of simpler) yield { shape, rounds: rounds.toSpliced(at, 1, ...replacement) };
+  }
+}
+
+/** Shrinks the story of a seed for as long as it has a violation of that class. @returns its lines */
+async function shortestStory(seed: number, violationClass: string): Promise<readonly string[]> {
+  let story = storyOfSeed(seed);
+  let { lines } = await playStory(story);
+  for (let isShorter = true; isShorter;) {
+    isShorter = false;
+    for (const candidate of simplerThan(story)) {
+      const result = await playStory(candidate);
+      isShorter = result.violation !== undefined && classOf(result.violation) === violationClass;
+      if (!isShorter) continue;
+      [story, lines] = [candidate, result.lines];
+      break;
+    }
+  }
+  return lines;
+}
+
+export const describeFinding = async (seed: number, violationClass: string): Promise<string> =>
+  [`seed ${seed} breaks invariant ${violationClass}`, ...(await shortestStory(seed, violationClass))].join("\n  ");

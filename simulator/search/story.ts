@@ -1,0 +1,148 @@
+/** Plays a generated story: rounds of events, each followed by an `up` that may be interrupted. */
+import { type StackConfig, hostLists, linesOf, smallClusterRisks } from "../config.ts";
+import { describeStep } from "../describe.ts";
+import type { Stop } from "../interruption.ts";
+import { findWayOut } from "../invariants/advice.ts";
+import { checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
+import { type Violation, describeViolation } from "../invariants/violation.ts";
+import { type ClusterShape, site } from "../model/install.ts";
+import { shortName } from "../model/texts.ts";
+import { type Run, Stack, type UpOptions } from "../stack.ts";
+import { type EventName, type Scene, storyEvents } from "./events.ts";
+
+export const storyShapes = {
+  "4 masters": { masters: 4 },
+  "3 masters": { masters: 3 },
+  "5 masters, no flannel": { masters: 5, flannel: false },
+  "4 masters, etcd on 3 hosts of its own": { members: [0, 1, 2].map(site.etcd) },
+  "4 masters, etcd on 2 of them and 1 other host": { members: [site.master(0), site.master(1), site.etcd(2)] },
+} as const satisfies Record<string, ClusterShape>;
+
+export interface StoryEvent {
+  readonly name: EventName;
+  /** Numbers that decide its choices. */
+  readonly choices: readonly number[];
+}
+
+export interface StoryRound {
+  readonly events: readonly StoryEvent[];
+  readonly stop: Stop | undefined;
+  readonly targets: readonly string[] | undefined;
+  readonly reversed: boolean;
+}
+
+export interface Story {
+  readonly shape: keyof typeof storyShapes;
+  readonly rounds: readonly StoryRound[];
+}
+
+export interface StoryResult {
+  /** What happened, in words. */
+  readonly lines: readonly string[];
+  /** The first one. The story ends there, since whatever follows may be its consequence. */
+  readonly violation: Violation | undefined;
+  readonly runs: number;
+}
+
+const startingStacks = new Map<string, Stack>();
+
+async function startingStack(shape: Story["shape"]): Promise<Stack> {
+  const config = { retireNodes: true, acknowledge: [...smallClusterRisks] };
+  const stack = startingStacks.get(shape) ?? (await Stack.adopt({ ...storyShapes[shape], nodes: 2 }, config));
+  startingStacks.set(shape, stack);
+  return stack.copy();
+}
+
+function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }: UpOptions): string {
+  const command = targets === undefined ? "up" : `up --target ${targets.join()}`;
+  const oneLine = (text: string): string => shortName(text.replace(/\s+/g, " ")).slice(0, 300);
+  if (refusal !== "") return `${command}: ${oneLine(refusal)}`;
+  const title = oneLine(plan.split("\n\n", 1)[0] ?? "");
+  if (stoppedAt) return `${command}: ${title} [${stop?.how} ${stop?.phase} ${describeStep(stoppedAt)}]`;
+  return `${command}: ${title}${error === "" ? "" : ` [failed: ${oneLine(error)}]`}`;
+}
+
+class Player {
+  readonly lines: string[] = [];
+  readonly violations: Violation[] = [];
+  runs = 0;
+  readonly #stack: Stack;
+  readonly #everDeclared: StackConfig;
+  readonly #past: Scene["past"][number][] = [];
+  #lastHost: string | undefined;
+  #isUnfinished = false;
+
+  constructor(stack: Stack) {
+    this.#stack = stack;
+    this.#everDeclared = structuredClone(stack.config);
+    this.#remember();
+  }
+
+  #remember(): void {
+    const { config, state } = this.#stack;
+    this.#past.push({ config: structuredClone(config), state });
+    for (const list of hostLists)
+      for (const [name, { address }] of Object.entries(linesOf(config, list)))
+        linesOf(this.#everDeclared, list)[name] = { address };
+  }
+
+  #happen({ name, choices }: StoryEvent): void {
+    const left = [...choices];
+    const pick = <T>(items: readonly T[]): T | undefined => items[(left.shift() ?? 0) % items.length];
+    const pickHost = (names: readonly string[]): string | undefined => {
+      const last = names.find((other) => other === this.#lastHost);
+      const host = pick([last, undefined]) ?? pick(names);
+      this.#lastHost = host ?? this.#lastHost;
+      return host;
+    };
+    const [, happen] = storyEvents[name];
+    const detail = happen({ stack: this.#stack, everDeclared: this.#everDeclared, past: this.#past, pick, pickHost });
+    if (detail !== undefined) this.lines.push(detail === "" ? name : `${name}: ${detail}`);
+  }
+
+  async #up(options: UpOptions): Promise<Run> {
+    const run = await this.#stack.up(options);
+    this.runs += 1;
+    this.lines.push(`  ${describeRun(run, options)}`);
+    this.violations.push(...run.violations);
+    return run;
+  }
+
+  /** @returns whether the administrator has found a change that is accepted */
+  async #followAdvice({ reasons }: Run): Promise<boolean> {
+    const accepted = this.#past.at(-1)?.config ?? this.#everDeclared;
+    const way = await findWayOut(this.#stack, accepted, reasons);
+    if ("violation" in way) this.violations.push(way.violation);
+    if (!("moves" in way)) return false;
+    for (const move of way.moves) move.apply(this.#stack);
+    this.lines.push(`as advised: ${way.moves.map(({ label }) => label).join("; ")}`);
+    return true;
+  }
+
+  /** @returns whether the story can go on */
+  async play({ events, ...options }: StoryRound): Promise<boolean> {
+    // people react to a run that did not finish within minutes
+    this.#stack.waitDays(this.#isUnfinished ? 0.01 : 30);
+    for (const event of events) this.#happen(event);
+    let run = await this.#up(options);
+    if (run.reasons.length > 0 && this.violations.length === 0 && (await this.#followAdvice(run)))
+      run = await this.#up(options);
+    if (run.refusal !== "" || this.violations.length > 0) return false;
+    this.#remember();
+    const isWhole = options.targets === undefined;
+    // a node that fails is left behind for the next run, as the manual says
+    this.#isUnfinished = !run.succeeded || !isWhole || run.stoppedAt?.apart === true;
+    if (!this.#isUnfinished && run.updated.length > 0) this.violations.push(...(await checkNothingLeft(this.#stack)));
+    if (isWhole && run.error !== "" && !run.stoppedAt)
+      this.violations.push(...(await checkRetryHelps(this.#stack, run)));
+    return this.violations.length === 0;
+  }
+}
+
+export async function playStory({ shape, rounds }: Story): Promise<StoryResult> {
+  const player = new Player(await startingStack(shape));
+  for (const round of rounds) if (!(await player.play(round))) break;
+  const { lines, violations, runs } = player;
+  const verdicts = violations.map((violation) => `=> ${describeViolation(violation)}`);
+  return { lines: [`a cluster of ${shape}`, ...lines, ...verdicts.slice(0, 4)], violation: violations[0], runs };
+}

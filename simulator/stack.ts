@@ -1,0 +1,200 @@
+/** A Pulumi stack on a simulated cluster. A story edits its configuration, changes the cluster, and runs `up`. */
+import type { Step } from "../providers/change/step.ts";
+import { type Settings, checkSettings } from "../providers/settings.ts";
+import { Refusal } from "../providers/text/refusal.ts";
+import { type HostEntry, type HostList, type StackConfig, configFor, hostLists, linesOf, listsFor } from "./config.ts";
+import { changesCluster, describeStep } from "./describe.ts";
+import { simulatedDriver } from "./driver/driver.ts";
+import { type PassResult, type StackState, emptyState, refreshState, runPass } from "./engine.ts";
+import { Interrupter, type Stop } from "./interruption.ts";
+import { Auditor, type Histories } from "./invariants/auditor.ts";
+import { isRestOfShownStep } from "./invariants/exceptions.ts";
+import { type Violation, describeViolation } from "./invariants/violation.ts";
+import { takeNightlyBackup } from "./model/archives.ts";
+import type { Cluster } from "./model/cluster.ts";
+import { type ClusterShape, installCluster } from "./model/install.ts";
+
+export interface UpOptions {
+  readonly stop?: Stop | undefined;
+  readonly skipPreview?: boolean;
+  /** `--target`: labels of resources. */
+  readonly targets?: readonly string[] | undefined;
+  /** Resources that run at the same time are started in the opposite order. */
+  readonly reversed?: boolean;
+}
+
+export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | "error" | "updated"> {
+  /** The preview's page, and the page that `up` ends with. */
+  readonly plan: string;
+  readonly summary: string;
+  /** The steps that were begun. */
+  readonly steps: readonly Step[];
+  /** Those of them that change the cluster, as `describeStep` has them. */
+  readonly actions: readonly string[];
+  /** The step at which `stop` took effect. */
+  readonly stoppedAt: Step | undefined;
+  /** It was neither refused nor killed, and did not fail. */
+  readonly succeeded: boolean;
+  /** Of invariants 1 to 4, and of the second half of 5. The others need more runs. */
+  readonly violations: readonly Violation[];
+}
+
+const notRun = {
+  plan: "",
+  summary: "",
+  steps: [],
+  actions: [],
+  stoppedAt: undefined,
+  succeeded: false,
+  violations: [],
+};
+
+const refusedRun = (reason: Refusal): Run => ({
+  ...notRun,
+  notes: [],
+  refusal: reason.message,
+  reasons: [reason],
+  error: "",
+  updated: [],
+});
+
+/** Invariant 4. */
+function unshownSteps(steps: readonly Step[], shown: readonly Step[]): Violation[] {
+  const planned = new Set(shown.map(describeStep));
+  return steps
+    .filter((step) => !planned.has(describeStep(step)) && !isRestOfShownStep(step, shown))
+    .map((step) => ({ invariant: 4, kind: `${step.do} was not in the plan`, detail: describeStep(step) }));
+}
+
+export class Stack {
+  readonly cluster: Cluster;
+  config: StackConfig;
+  state: StackState = emptyState;
+  #histories: Histories = {};
+
+  constructor(cluster: Cluster, config: StackConfig = configFor(cluster)) {
+    this.cluster = cluster;
+    this.config = config;
+  }
+
+  /** A new cluster with every host declared, after the stack's first `up`. */
+  static async adopt(shape: ClusterShape = {}, more: Partial<StackConfig> = {}): Promise<Stack> {
+    const stack = new Stack(installCluster(shape)).configure(more);
+    await stack.mustUp({ skipPreview: true });
+    return stack;
+  }
+
+  /** The same cluster, configuration and state, to continue differently. */
+  copy(): Stack {
+    const copy = new Stack(this.cluster.copy(), structuredClone(this.config));
+    copy.state = this.state;
+    copy.#histories = structuredClone(this.#histories);
+    return copy;
+  }
+
+  configure(more: Partial<StackConfig>): this {
+    this.config = { ...this.config, ...structuredClone(more) };
+    return this;
+  }
+
+  /** @param list by default, every list that has the name */
+  deleteLine(name: string, list?: HostList): this {
+    for (const each of list === undefined ? hostLists : [list])
+      Reflect.deleteProperty(linesOf(this.config, each), name);
+    return this;
+  }
+
+  /** Declares a machine, or rewrites its line. @param list by default, the one that fits the machine */
+  putLine(name: string, more: Partial<HostEntry> = {}, list?: HostList): this {
+    const machine = this.cluster.findMachine(name);
+    const [fitting = "masters"] = machine === undefined ? [] : listsFor(machine);
+    const { address = this.cluster.machine(name).address } = more;
+    linesOf(this.config, list ?? fitting)[name] = { ...more, address };
+    return this;
+  }
+
+  /** Replaces the acknowledged risks. */
+  acknowledge(...risks: readonly string[]): this {
+    return this.configure({ acknowledge: [...risks] });
+  }
+
+  /** `pulumi stack import` of an earlier state; without one, `pulumi destroy`. */
+  restoreState(state: StackState = emptyState): this {
+    this.state = state;
+    // between that state and the configuration, every line may be new
+    for (const history of Object.values(this.#histories)) history.settled = [];
+    return this;
+  }
+
+  waitDays(days: number): this {
+    this.cluster.tick(Math.round(days * 86_400));
+    return this;
+  }
+
+  nightlyBackup(): this {
+    const settings = this.#settings();
+    if (!(settings instanceof Refusal)) takeNightlyBackup(this.cluster, settings.backup.archive, settings.backup.keep);
+    return this;
+  }
+
+  /** A preview of Preflight alone, which is enough to tell whether a change is refused. */
+  async preflight(): Promise<Pick<Run, "refusal" | "reasons" | "notes">> {
+    const settings = this.#settings();
+    if (settings instanceof Refusal) return refusedRun(settings);
+    const driver = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
+    return runPass(this.state, settings, driver, { isPreview: true, targets: ["Preflight"], isKilled: () => false });
+  }
+
+  #settings(): Settings | Refusal {
+    try {
+      return checkSettings({ ...this.config });
+    } catch (error) {
+      if (error instanceof Refusal) return error;
+      throw error;
+    }
+  }
+
+  /** `pulumi up --yes`: refresh, preview and update. */
+  async up(options: UpOptions = {}): Promise<Run> {
+    const settings = this.#settings();
+    if (settings instanceof Refusal) return refusedRun(settings);
+    const auditor = new Auditor(this.cluster, this.config, this.#histories);
+    const interrupter = new Interrupter(options.stop, (step) => changesCluster(step) && auditor.afterEffect(step));
+    const driver = simulatedDriver(this.cluster, interrupter);
+    const state = await refreshState(this.state, driver);
+    const pass = (isPreview: boolean): Promise<PassResult> =>
+      runPass(state, settings, driver, { ...options, isPreview, isKilled: () => interrupter.isKilled });
+    const shown = options.skipPreview === true ? undefined : await pass(true);
+    if (shown?.refusal) return { ...shown, ...notRun, updated: [] };
+
+    const done = await pass(false);
+    this.state = done.state;
+    const { steps, stoppedAt, isKilled } = interrupter;
+    const succeeded = done.refusal === "" && done.error === "" && !isKilled;
+    if (succeeded && options.targets === undefined) auditor.afterSuccess();
+    return {
+      ...done,
+      plan: shown?.page ?? "",
+      summary: done.page,
+      steps,
+      actions: steps.filter(changesCluster).map(describeStep),
+      stoppedAt,
+      succeeded,
+      violations: [...auditor.violations, ...(shown ? unshownSteps(steps, shown.planned) : [])],
+    };
+  }
+
+  /** An `up` that has to end as it is told to, within the invariants. @throws Error otherwise */
+  async mustUp(options: UpOptions = {}): Promise<Run> {
+    const run = await this.up(options);
+    const error = run.stoppedAt === undefined ? run.error : "";
+    const missed = options.stop !== undefined && run.stoppedAt === undefined ? "the run did not reach its stop" : "";
+    const wrong = [run.refusal || error || missed, ...run.violations.map(describeViolation)].filter(Boolean);
+    if (wrong.length > 0) throw new Error(wrong.join("\n"));
+    return run;
+  }
+}
+
+function failOnEffect(step: Step): never {
+  throw new Error(`a preview has carried out ${describeStep(step)}`);
+}

@@ -1,0 +1,26 @@
+/** Every main operation takes the same steps on the lab as on the simulated cluster, through a kill and its resume. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { stackFiles } from "../../lab/stack.ts";
+import { transcriptIn } from "../../providers/remote/record/transcript.ts";
+import { playOnModel, stepsInTranscript } from "../simulation/operations.ts";
+import { operationStories, operationsOf } from "../states/recording.ts";
+import { prepareOnLab, withAdoptedLab } from "./operations.ts";
+import { assertSucceeded, makeLeader } from "./stack.ts";
+
+for (const story of operationStories)
+  test(Object.keys(story.operations).join(", "), async () => {
+    const modelled = await playOnModel(story);
+    await withAdoptedLab(story, { name: "model" }, async (stack) => {
+      for (const [at, [operation, killedAfter]] of operationsOf(story).entries()) {
+        // as in the model, the leader stays
+        await makeLeader("master-0", "master-1");
+        await prepareOnLab[operation](stack);
+        await stack.killedBy(`${killedAfter}:after:kill-engine`);
+        assertSucceeded(await stack.up());
+        const transcript = readFileSync(transcriptIn(stackFiles.archive), "utf8");
+        assert.deepEqual(stepsInTranscript(transcript), modelled[at]?.steps, operation);
+      }
+    });
+  });

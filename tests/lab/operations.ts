@@ -1,0 +1,42 @@
+/** How each of the main operations is started on the lab: what happens to the hosts, and the edit of the configuration. */
+import { resetLab } from "../../lab/lab.ts";
+import { loseMachine } from "../../lab/new-machine.ts";
+import { addNodes, withAddedNodes } from "../../lab/nodes.ts";
+import { scaleUpMaster } from "../../lab/scale-up.ts";
+import type { OperationStory, RecordedOperation } from "../states/recording.ts";
+import { declareMaster, readyMachineFor } from "./replacements.ts";
+import { TestStack, assertSucceeded } from "./stack.ts";
+
+export const prepareOnLab: Readonly<Record<RecordedOperation, (stack: TestStack) => unknown>> = {
+  retire: (stack) => stack.drop("master-3"),
+  restore: (stack) => declareMaster(stack, "master-3"),
+  "member-out": (stack) => stack.withMember("master-3", false),
+  "member-in": (stack) => stack.withMember("master-3", true),
+  replace: async (stack) => {
+    await loseMachine("master-2");
+    stack.acknowledge(await readyMachineFor("master-2"));
+  },
+  adopt: async (stack) => declareMaster(stack, await scaleUpMaster()),
+  "retire-node": (stack) =>
+    stack.drop("node-1").edit((text) => text.replace("config:\n", "$&  openshift-masters:retireNodes: true\n")),
+};
+
+/**
+ * Resets the lab for a story, runs a new stack's first `up`, and then the work.
+ * @param project the checkout whose program runs; by default this one
+ */
+export async function withAdoptedLab<T>(
+  story: OperationStory,
+  { name, project }: { readonly name: string; readonly project?: string },
+  work: (stack: TestStack) => Promise<T>,
+): Promise<T> {
+  await resetLab({ masters: story.masters });
+  const stack = await TestStack.create(name, story.masters, project);
+  const kubelets = "withWorkers" in story ? await addNodes() : undefined;
+  try {
+    assertSucceeded(await (kubelets ? stack.edit(withAddedNodes) : stack).up());
+    return await work(stack);
+  } finally {
+    await kubelets?.stop();
+  }
+}

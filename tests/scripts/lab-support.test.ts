@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type LabMachine, whyLabCannotRun } from "../../scripts/demo/lab-support.ts";
+
+test("the demo uses the lab for root on Debian, and names the obstacle anywhere else", () => {
+  const debian: LabMachine = { platform: "linux", uid: 0, hasApt: true, canMount: true };
+  const machines = [{}, { platform: "darwin" }, { hasApt: false }, { uid: 1000, canMount: false }, { canMount: false }];
+  assert.deepEqual(
+    machines.map((machine) => whyLabCannotRun({ ...debian, ...machine })),
+    [
+      undefined,
+      "it needs Linux",
+      "it needs Debian's packages",
+      "it needs root",
+      "it starts containers, which this container does not allow",
+    ],
+  );
+});

@@ -1,0 +1,29 @@
+/** `npm run demo` for a user who is not root: the real engine, on the simulated cluster. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { programRoot } from "../../providers/text/own-command.ts";
+
+test("without root, the demo simulates the hosts and says so", async () => {
+  // in a user namespace of its own, the process is `nobody` and has no capabilities
+  const asNobody = ["--user", "--map-user=65534", "--map-group=65534"];
+  const demo = [process.execPath, join(programRoot, "scripts/demo.ts")];
+  const { stdout, stderr } = await promisify(execFile)("unshare", [...asNobody, ...demo]);
+  assert.match(stderr, /the lab cannot run here, because it needs root; simulating the hosts/);
+  const inOrder = [
+    "THE HOSTS ARE SIMULATED",
+    "4 masters adopted",
+    "refused, nothing was touched",
+    "Retire master-3.example.com",
+    "Killed",
+    "etcd members  master-0, master-1, master-2\n",
+    "master Nodes  master-0, master-1, master-2, master-3\n",
+    "master-3.example.com is retired",
+    "master Nodes  master-0, master-1, master-2\n",
+    "master-3.example.com is back",
+    "etcd members  master-0, master-1, master-2, master-3\n",
+  ];
+  assert.match(stdout, new RegExp(inOrder.join("[^]*")));
+});

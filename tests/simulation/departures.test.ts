@@ -1,0 +1,243 @@
+/** Which master is retired, over several runs in which the machines, names and addresses of retired masters are reused. */
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "node:test";
+import { smallClusterRisks } from "../../simulator/config.ts";
+import { describeStep } from "../../simulator/describe.ts";
+import { type Stop, killAt } from "../../simulator/interruption.ts";
+import { addMaster, addNode, installHaproxy, setPower, site } from "../../simulator/model/install.ts";
+import type { Machine } from "../../simulator/model/machine.ts";
+import { haproxyCfg } from "../../simulator/model/texts.ts";
+import { asFirstRelease } from "../../simulator/released-state.ts";
+import type { Run, Stack } from "../../simulator/stack.ts";
+import { sampleOf } from "../samples.ts";
+import {
+  adoptedStack,
+  assertNoAction,
+  masterName,
+  nodeName,
+  oneLineOf,
+  preparedOnce,
+  quickUp,
+  refusalOfUp,
+  startedOn,
+  textsOfSite,
+} from "./support.ts";
+
+const fourth = site.master(3);
+const m3 = fourth.name;
+
+let stack: Stack;
+
+beforeEach(async () => {
+  stack = await adoptedStack();
+});
+
+/** The line of master-3 is deleted, and it leaves. */
+async function retireFourth(): Promise<Machine> {
+  await quickUp(stack.deleteLine(m3));
+  const { cluster } = stack;
+  const machine = cluster.machine(m3);
+  assert.deepEqual([startedOn(machine), cluster.findNode(m3), cluster.memberOn(machine)], [[], undefined, undefined]);
+  const silent = cluster.machines.filter(({ ssh }) => !ssh).map(({ name }) => name);
+  assert.doesNotMatch(Object.values(textsOfSite(cluster, m3, ...silent)).join(), /master-3|55\.21/);
+  return machine;
+}
+
+describe("an interrupted retirement is finished by the next run", async () => {
+  const { steps } = await quickUp((await adoptedStack()).deleteLine(m3));
+  const ways: Record<string, Pick<Stop, "how" | "phase">> = {
+    killed: { how: "kill", phase: "after" },
+    "killed half-way": { how: "kill", phase: "within" },
+    failed: { how: "fail", phase: "after" },
+  };
+  const lastOfEachKind = [...steps.keys()].filter((at) => steps[at]?.do !== steps[at + 1]?.do);
+  const points = [
+    ...new Map(lastOfEachKind.map((at) => [describeStep(steps[at] ?? assert.fail()).replace(/ \S+/, ""), at])),
+  ];
+  for (const [kind, at] of sampleOf(points)) {
+    for (const [what, way] of Object.entries(ways))
+      it(`${what} at ${kind}`, async () => {
+        await quickUp(stack.deleteLine(m3), { ...way, at });
+        await retireFourth();
+        await assertNoAction(stack);
+      });
+    it(`begun by the first release, and killed at ${kind}`, async () => {
+      await quickUp(stack.deleteLine(m3), killAt(at, "after"));
+      stack.state = asFirstRelease(stack.state);
+      await retireFourth();
+      await assertNoAction(stack);
+    });
+  }
+});
+
+describe("a node that did not answer is updated when it does", () => {
+  beforeEach(async () => {
+    stack.cluster.machine(nodeName(0)).ssh = false;
+    await retireFourth();
+    await assertNoAction(stack);
+    await assertNoAction(stack);
+    stack.cluster.machine(nodeName(0)).ssh = true;
+  });
+
+  it("however many runs there were since", async () => {
+    assert.deepEqual((await quickUp(stack)).actions, ["edit node-0 flanneld", "restart-flannel node-0"]);
+    await assertNoAction(stack);
+  });
+
+  it("but not if its file may mean the master's successor: a note says so", async () => {
+    addNode(stack.cluster, fourth);
+    assert.match(
+      (await assertNoAction(stack)).notes.join("\n"),
+      /^master-3\S+ .* its place now belongs to the Node master-3.*; files of hosts that stay still have it/m,
+    );
+  });
+});
+
+describe("a retired master is not retired again, whatever is there now", () => {
+  const infra = { ...fourth, name: site.infra(3).name };
+  function asBalancer({ id }: Machine): Machine {
+    const machine = stack.cluster.addMachine(m3, fourth.address, id);
+    installHaproxy(stack.cluster, machine, haproxyCfg(stack.cluster.servingMasters, false));
+    return machine;
+  }
+  const declare = ({ name }: Machine): Stack => stack.putLine(name);
+  const reuses: Record<string, (old: Machine) => unknown> = {
+    "its machine is a node, declared": ({ id }) => declare(addNode(stack.cluster, fourth, id)),
+    "its machine is a node, not declared": ({ id }) => addNode(stack.cluster, fourth, id),
+    "reinstalled, it is a node of another name": () => addNode(stack.cluster, infra),
+    "its machine is a load balancer, declared": (old) => declare(asBalancer(old)),
+    "its machine is a load balancer, not declared": asBalancer,
+    "a new master has its address": ({ id }) =>
+      declare(addMaster(stack.cluster, { ...fourth, name: masterName(9) }, { id, everywhere: true })),
+    "a new master has its name": () =>
+      declare(addMaster(stack.cluster, { name: m3, address: "192.168.55.70" }, { everywhere: true })),
+    "another machine is there, which lets nobody log in": () => (addNode(stack.cluster, infra).ssh = false),
+  };
+  for (const [what, reuse] of Object.entries(reuses))
+    for (const isLater of [false, true])
+      it(`${what}, ${isLater ? "after another up" : "at once"}`, async () => {
+        stack = await preparedOnce(`retired, and idle since: ${isLater}`, async () => {
+          await retireFourth();
+          if (isLater) await assertNoAction(stack);
+          return stack;
+        });
+        reuse(stack.cluster.machine(m3));
+        await assertNoAction(stack);
+        await assertNoAction(stack);
+      });
+
+  it("it is a master again and not declared: refused with its line, whatever is acknowledged", async () => {
+    addMaster(stack.cluster, fourth, { id: (await retireFourth()).id, everywhere: true });
+    for (const risks of [[], [`machine-changed:${m3}`, `member-changed:${m3}`, `host-gone:${m3}`]])
+      assert.match(
+        await refusalOfUp(stack.acknowledge(...risks)),
+        /^refused, nothing was touched: master-3\S+ \(192\.168\.55\.21\) left, and is a master of the cluster again, in etcd.*: declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` below openshift-masters:masters More under /,
+      );
+    await assertNoAction(stack.acknowledge().putLine(m3));
+    await retireFourth();
+  });
+
+  it("a new state finished what a lost one began, and the host is a master again at once", async () => {
+    await quickUp(stack.deleteLine(m3), killAt("remove-member", "after"));
+    stack.restoreState();
+    // its machine is the same, and its member was gone before this state saw it
+    addMaster(stack.cluster, fourth, { id: (await retireFourth()).id, everywhere: true });
+    assert.match(await refusalOfUp(stack), /left, and is a master of the cluster again/);
+  });
+});
+
+describe("a deleted line is not always a master that leaves", () => {
+  it("it has a new name: refused, with the old one", async () => {
+    assert.match(
+      await refusalOfUp(stack.deleteLine(m3).putLine("master-3", { address: fourth.address })),
+      /: master-3 is master-3\.example\.com under a new name: .*: put `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` back .* in place of master-3 More under /,
+    );
+  });
+
+  for (const list of ["nodes", "loadBalancers", "etcd"] as const)
+    it(`it moves to ${list}, and still works as a master: refused`, async () => {
+      assert.match(
+        await refusalOfUp(stack.deleteLine(m3).putLine(m3, {}, list)),
+        /: master-3\.example\.com is declared below openshift-masters:[\w.]+ now and still works as a master\. .* put it back below openshift-masters:masters\./,
+      );
+    });
+
+  it("another machine took its place since the last `up`: refused, whatever is acknowledged, until that one is known", async () => {
+    addMaster(stack.cluster, fourth, { everywhere: true });
+    const changed = [`machine-changed:${m3}`, `member-changed:${m3}`];
+    for (const risks of [[], changed])
+      assert.match(
+        await refusalOfUp(stack.deleteLine(m3).acknowledge(...risks)),
+        /: master-3\S+ \(192\.168\.55\.21\) was a master of the last `pulumi up`, and what works there now is another: its machine id is/,
+      );
+    await assertNoAction(stack.putLine(m3));
+    await retireFourth();
+  });
+
+  it("it is dead, and another machine answers at its address: that one is not touched, and the rest is done", async () => {
+    setPower(stack.cluster, stack.cluster.machine(m3), false);
+    stack.cluster.addMachine("new-3.example.com", fourth.address);
+    assert.match(
+      await refusalOfUp(stack.deleteLine(m3).acknowledge(`machine-changed:${m3}`)),
+      /: master-3\S+ leaves and cannot be reached \(at 192\.168\.55\.21 answers another machine: .*acknowledge `host-gone:/,
+    );
+    const { steps, actions } = await quickUp(stack.acknowledge(`host-gone:${m3}`));
+    assert.deepEqual(
+      steps.filter((step) => step.host === m3 && step.do !== "report"),
+      [],
+    );
+    assert.ok(actions.includes("remove-member master-3") && actions.includes("delete-node master-3"));
+    await assertNoAction(stack.acknowledge());
+  });
+
+  it("a state from before it left is restored: nothing is done, and no working master is retired with it", async () => {
+    const { state } = stack;
+    await retireFourth();
+    stack.restoreState(state);
+    assert.match(
+      await refusalOfUp(
+        stack
+          .copy()
+          .deleteLine(masterName(2))
+          .acknowledge(...smallClusterRisks),
+      ),
+      /: this state is older than the cluster: master-3\S+, which it lists, left without it\. .* put `master-2\S+: \{ address: 192\.168\.55\.13 \}` back/,
+    );
+    await assertNoAction(stack);
+  });
+});
+
+describe("a cluster's second retirement", () => {
+  const [first, second] = [masterName(0), masterName(4)];
+  const mentions = ({ steps }: Run, name: string): string[] =>
+    steps.map(({ host, title }) => `${host}: ${title}`).filter((line) => line.includes(name));
+
+  beforeEach(async () => {
+    stack = await adoptedStack({ masters: 5 }, { acknowledge: ["even-members"] });
+  });
+
+  for (const isLater of [false, true])
+    it(`does not mention the master that left before, ${isLater ? "after another up" : "at once"}`, async () => {
+      assert.ok(mentions(await quickUp(stack.deleteLine(first)), first).length > 20);
+      if (isLater) await assertNoAction(stack);
+      const run = await quickUp(stack.deleteLine(second));
+      assert.deepEqual(mentions(run, first), []);
+      assert.ok(mentions(run, second).length > 20);
+      assert.equal(run.steps.filter((step) => step.do === "backup" && step.what === "master").length, 4);
+    });
+
+  it("makes up for what the first one left undone, and for nothing else", async () => {
+    const node = stack.cluster.machine(nodeName(0));
+    node.ssh = false;
+    await quickUp(stack.deleteLine(first));
+    node.ssh = true;
+    const run = await stack.deleteLine(second).mustUp();
+    assert.deepEqual(mentions(run, first), [
+      `${node.name}: /etc/sysconfig/flanneld: take ${second}, ${first} out of the etcd endpoints`,
+    ]);
+    assert.ok(
+      oneLineOf(run.plan).includes(`${first} left earlier and is still named on node-0: that is taken out too`),
+      run.plan,
+    );
+  });
+});

@@ -1,0 +1,57 @@
+/** States in which commits 3785390 and ede7d90 remember a retired master, as they wrote them on the lab. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import type { RememberedHosts } from "../../providers/change/world.ts";
+import { mapValues } from "../../providers/collections.ts";
+import { unhideProperties } from "../../providers/lifecycle/provider.ts";
+import { addressesOf } from "../../providers/openshift/host/roles.ts";
+import { addMaster, addNode, installCluster, site } from "../../simulator/model/install.ts";
+import { Stack } from "../../simulator/stack.ts";
+import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
+import { assertNoAction, refusalOfUp } from "./support.ts";
+
+const fourth = site.master(3);
+
+for (const commit of ["3785390", "ede7d90"])
+  describe(`a state of commit ${commit}`, () => {
+    const file = join(import.meta.dirname, `../fixtures/states/retired-${commit}.json`);
+    const resources = resourcesIn(JSON.parse(readFileSync(file, "utf8")) as CheckpointResource[]);
+    const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
+    const known = inputs["known"] as RememberedHosts;
+
+    /** The lab as it was then, with three masters. */
+    function opened(): Stack {
+      const cluster = installCluster({ masters: 3 });
+      assumeIdentities(
+        cluster,
+        mapValues(known, ({ machine = "", member }) => ({ machine, member })),
+      );
+      return new Stack(cluster).restoreState({ resources });
+    }
+
+    it("knows who left, but not that the retirement is finished", () => {
+      assert.deepEqual(
+        [inputs["retired"], inputs["begun"], inputs["masters"]],
+        [{ [fourth.name]: fourth.address }, undefined, addressesOf(opened().config.masters)],
+      );
+    });
+
+    for (const isReinstalled of [false, true])
+      for (const isDeclared of [false, true])
+        it(`its machine is a node now${isReinstalled ? ", reinstalled" : ""}${isDeclared ? ", declared" : ""}: nothing is done, twice`, async () => {
+          const stack = opened();
+          addNode(stack.cluster, fourth, isReinstalled ? undefined : known[fourth.name]?.machine);
+          if (isDeclared) stack.putLine(fourth.name);
+          await assertNoAction(stack);
+          await assertNoAction(stack);
+        });
+
+    it("it is a master again: refused until it is declared, and then accepted as it is", async () => {
+      const stack = opened();
+      addMaster(stack.cluster, fourth, { everywhere: true });
+      assert.match(await refusalOfUp(stack), /left, and is a master of the cluster again/);
+      await assertNoAction(stack.putLine(fourth.name));
+    });
+  });

@@ -1,0 +1,119 @@
+/** Each invariant can fail: the product is broken on purpose, in a story that is fine otherwise. */
+import assert from "node:assert/strict";
+import { type TestContext, it } from "node:test";
+import type { Step } from "../../providers/change/step.ts";
+import { flannelNetwork } from "../../providers/flannel-network/resource.ts";
+import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
+import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
+import { masterReturn } from "../../providers/master-return/resource.ts";
+import { nodeDrain } from "../../providers/node-drain/resource.ts";
+import { preflight } from "../../providers/preflight/resource.ts";
+import { staticPods } from "../../providers/static-pods/resource.ts";
+import { Refusal } from "../../providers/text/refusal.ts";
+import { classOf } from "../../simulator/invariants/violation.ts";
+import type { EventName } from "../../simulator/search/events.ts";
+import { type Story, playStory } from "../../simulator/search/story.ts";
+import { masterName } from "./support.ts";
+
+/** Every choice takes the first candidate, which is master-0. */
+const storyOf = (...events: EventName[]): Story => ({
+  shape: "4 masters",
+  rounds: events.map((name) => ({
+    events: [{ name, choices: [] }],
+    stop: undefined,
+    targets: undefined,
+    reversed: false,
+  })),
+});
+
+const retirement = storyOf("delete a master's line");
+const retirementAndReturn = storyOf("delete a master's line", "put a master's line back");
+
+async function violationIn(story: Story): Promise<string | undefined> {
+  const { violation } = await playStory(story);
+  return violation && classOf(violation);
+}
+
+/** Changes a resource's plan for the rest of the test. */
+function breakPlan(t: TestContext, kind: ResourceKind, change: (steps: Step[], inputs: Inputs) => Step[]): void {
+  const plan = kind.plan.bind(kind);
+  t.mock.method(kind, "plan", (...args: Parameters<ResourceKind["plan"]>) => change(plan(...args), args[2]));
+}
+
+const stopPod = (host: string, manifest: string): Step => ({
+  do: "disable-manifest",
+  host,
+  manifest,
+  port: 0,
+  lease: false,
+  title: "",
+});
+
+it("the product as it is breaks no invariant in these stories", async () => {
+  assert.equal(await violationIn(retirementAndReturn), undefined);
+  assert.equal(await violationIn(storyOf("take a master out of service manually")), undefined);
+});
+
+it("1: etcd is stopped on two masters that stay", async (t) => {
+  breakPlan(t, staticPods, (steps) =>
+    steps.length === 0 ? [] : [1, 2].map((n) => stopPod(masterName(n), "etcd.yaml")),
+  );
+  const { lines } = await playStory(retirement);
+  assert.ok(
+    lines.includes("=> 1: disable-manifest loses the quorum (disable-manifest master-2 etcd.yaml)"),
+    lines.join("\n"),
+  );
+});
+
+it("2: the wrong Node is cordoned", async (t) => {
+  breakPlan(t, nodeDrain, (steps) =>
+    steps.map((step) => (step.do === "cordon" ? { ...step, node: masterName(2) } : step)),
+  );
+  assert.equal(await violationIn(retirement), "2: a declared host loses its scheduling");
+});
+
+it("3: a cordon that the administrator set is removed during another master's retirement", async (t) => {
+  const last = ["patch", '{"spec":{"unschedulable":null}}'];
+  const uncordon: Step = { do: "restore-node", host: masterName(1), node: masterName(2), first: [], last, title: "" };
+  breakPlan(t, staticPods, (steps) => (steps.length === 0 ? [] : [...steps, uncordon]));
+  const cordon = { name: "cordon a Node", choices: [0, 2] } as const;
+  const deletion = { name: "delete a master's line", choices: [1, 0] } as const;
+  const rounds = retirement.rounds.map((round) => ({ ...round, events: [cordon, deletion] }));
+  assert.equal(await violationIn({ ...retirement, rounds }), "3: a host that nobody changed gets its scheduling back");
+});
+
+it("4: an update has a step that the check did not plan", async (t) => {
+  const restart: Step = { do: "restart-flannel", host: masterName(0), title: "" };
+  // only an update sees the inputs that the check has added last
+  breakPlan(t, ansibleInventory, (steps, inputs) =>
+    "files" in inputs && steps.length > 0 ? [...steps, restart] : steps,
+  );
+  assert.equal(await violationIn(retirement), "4: restart-flannel was not in the plan");
+});
+
+it("5: a return forgets the controllers", async (t) => {
+  breakPlan(t, masterReturn, (steps) =>
+    steps.filter((step) => !("manifest" in step) || step.manifest !== "controller.yaml"),
+  );
+  assert.equal(await violationIn(retirementAndReturn), "5: a declared master is left without its controllers");
+});
+
+it("5: a retirement leaves the restarts of flannel to the next run", async (t) => {
+  const isRetiring = ({ leaving = {} }: Inputs): boolean => Object.keys(leaving as object).length > 0;
+  breakPlan(t, flannelNetwork, (steps, inputs) => steps.filter((step) => step.do === "edit" || !isRetiring(inputs)));
+  assert.equal(await violationIn(retirement), "5: a second up has changes to make");
+});
+
+it("6: two refusals send the administrator back and forth", async (t) => {
+  const name = masterName(0);
+  t.mock.method(preflight, "judge", (...[, { settings }]: Parameters<typeof preflight.judge>) => {
+    const advice = name in settings.masters ? "take its line out" : "put its line back";
+    return { refusals: [new Refusal("master-again", `${name}: ${advice}`)], passing: [], notes: [] };
+  });
+  assert.equal(await violationIn(retirement), "6: the refusals lead in a circle");
+});
+
+it("6: a step fails in every run", async (t) => {
+  breakPlan(t, staticPods, (steps) => steps.map((step) => stopPod(step.host, "missing.yaml")));
+  assert.equal(await violationIn(retirement), "6: StaticPods fails in every run");
+});

@@ -1,0 +1,481 @@
+/** Etcd members that leave on their own, are down, or join again. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { smallClusterRisks } from "../../simulator/config.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import {
+  addNode,
+  installCluster,
+  installNode,
+  listInInventory,
+  removeMemberOf,
+  setPower,
+  site,
+} from "../../simulator/model/install.ts";
+import { type Machine, peerUrlOf, textOf } from "../../simulator/model/machine.ts";
+import { shortName } from "../../simulator/model/texts.ts";
+import { withoutProperties } from "../../simulator/released-state.ts";
+import { type Run, Stack } from "../../simulator/stack.ts";
+import {
+  adoptedStack,
+  afterEachKill,
+  assertNoUpdate,
+  etcdName,
+  masterName,
+  oneLineOf,
+  preparedOnce,
+  quickUp,
+  refusalOfUp,
+  textsOfSite,
+} from "./support.ts";
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+const [e0, e2, e3] = [etcdName(0), etcdName(2), etcdName(3)];
+const fourApart = { members: [0, 1, 2, 3].map(site.etcd) };
+const twoOnMasters = { members: [site.master(0), site.master(1), site.etcd(2)] };
+
+/** `remove-member etcd-0`, with the host that the step runs on; backups and edits are left out. */
+const stepsOn = ({ steps }: Run): string[] =>
+  steps
+    .filter((step) => !["backup", "prune", "edit"].includes(step.do))
+    .map((step) => shortName(`${step.do} ${step.host}`));
+
+/** The files that contain a word. @param except a host whose own files do not count */
+const filesWith = (cluster: Cluster, word: string, except = word): string[] =>
+  Object.entries(textsOfSite(cluster, except)).flatMap(([file, text]) => (text.includes(word) ? file : []));
+
+/** The first two lines of the plan. */
+const headOf = ({ plan }: Run): string[] =>
+  plan
+    .split("\n", 3)
+    .filter(Boolean)
+    .map((line) => line.trim());
+
+const powerOff = ({ cluster }: Stack, name: string): void => setPower(cluster, cluster.machine(name), false);
+
+/** Whatever step a run is killed at, the next one ends with the same files, and no snapshot is skipped. */
+async function assertResumes(start: Stack): Promise<void> {
+  const undisturbed = start.copy();
+  await quickUp(undisturbed);
+  await afterEachKill(start, async (stack, killed, whole) => {
+    const both = [...killed.steps, ...(await quickUp(stack)).steps].map((step) => step.do);
+    assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(undisturbed.cluster));
+    assert.deepEqual(
+      whole.steps.filter((step) => !both.includes(step.do)),
+      [],
+    );
+    assert.ok(both.indexOf("snapshot") < both.findIndex((what) => what.endsWith("-member")), both.join());
+    await assertNoUpdate(stack);
+  });
+}
+
+describe("an etcd host whose line is deleted", () => {
+  const restarts = [1, 2, 3, 0].map((n) => `restart-master master-${n}`);
+  const flannel = ["master-0", "master-1", "master-2", "master-3", "node-0"].map((host) => `restart-flannel ${host}`);
+
+  it("leaves etcd and every list of members; no Node, pool or master is removed", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const run = await stack.mustUp();
+    assert.deepEqual(stepsOn(run), [
+      ...["snapshot etcd-0", "remove-member etcd-0", "stop-etcd-service etcd-3", ...restarts, ...flannel],
+      ...["edit-inventory this machine", "prove-cluster master-0", "report etcd-3"],
+    ]);
+    assert.ok(run.steps.some((step) => step.do === "backup" && step.host === e3 && step.what === "etcd-config"));
+    assert.deepEqual(filesWith(stack.cluster, e3), []);
+    assert.deepEqual(headOf(run), [
+      "Retire etcd-3.example.com (192.168.55.44), a host of etcd",
+      "masters 4, as before · etcd 4 of 4 healthy → 3: one may fail, as before",
+    ]);
+    await assertNoUpdate(stack);
+  });
+
+  it("hands over the CA and the leadership first, and is resumed after a kill at any step", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(e0);
+    assert.deepEqual(stepsOn(await quickUp(stack.copy())).slice(1, 4), [
+      "hand-over etcd-1",
+      "stop-leader etcd-0",
+      "remove-member etcd-1",
+    ]);
+    await assertResumes(stack);
+  });
+
+  it("is found by its member's peer URL in a state of an earlier release, and backups are taken", async () => {
+    const stack = await adoptedStack(twoOnMasters);
+    stack.state = withoutProperties(stack.state, ["etcdHosts"]);
+    assert.match(await refusalOfUp(stack.deleteLine(e2)), /only 2 etcd members are left/);
+    const run = await stack.acknowledge(...smallClusterRisks).mustUp();
+    assert.match(run.plan, /^Retire etcd-2\.example\.com \(192\.168\.55\.43\)/);
+    assert.deepEqual(stepsOn(run).slice(0, 3), [
+      "snapshot master-0",
+      "remove-member master-0",
+      "stop-etcd-service etcd-2",
+    ]);
+  });
+
+  it("needs host-gone if it is dead, and its CA then comes from its archive", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(e0);
+    powerOff(stack, e0);
+    const withoutArchives = stack.copy();
+    withoutArchives.cluster.archives = [];
+    assert.match(await refusalOfUp(withoutArchives), /acknowledge: \[host-gone:etcd-0\.example\.com, authority-lost\]/);
+    const run = await quickUp(stack.acknowledge(`host-gone:${e0}`));
+    assert.deepEqual(stepsOn(run).slice(1, 4), ["hand-over etcd-1", "remove-member etcd-1", "restart-master master-1"]);
+    assert.deepEqual(filesWith(stack.cluster, e0), []);
+  });
+
+  it("stays a node, with its credentials, if it is one too", async () => {
+    const cluster = installCluster({ ...fourApart, flannel: false });
+    installNode(cluster, cluster.machine(e3));
+    const stack = new Stack(cluster).configure({ credentials: "destroy" });
+    await quickUp(stack);
+    const before = cluster.inventory.text;
+    const run = await quickUp(stack.deleteLine(e3, "etcd"));
+    assert.deepEqual(
+      stepsOn(run).filter((line) => line.endsWith("etcd-3")),
+      ["stop-etcd-service etcd-3", "report etcd-3"],
+    );
+    assert.equal(cluster.inventory.text, before.replace(`${e3}\n`, ""));
+  });
+
+  it("loses only etcd's credentials with `credentials: destroy`", async () => {
+    const { steps } = await quickUp(
+      (await adoptedStack(fourApart)).configure({ credentials: "destroy" }).deleteLine(e3),
+    );
+    const paths =
+      steps
+        .find((step) => step.do === "destroy-credentials")
+        ?.commands?.join(" ")
+        .match(/ \/\S+/g) ?? [];
+    assert.ok(paths.length > 2);
+    assert.deepEqual(
+      paths.filter((path) => !path.startsWith(" /etc/etcd/") && !path.includes("/dev/null")),
+      [],
+    );
+  });
+
+  it("does not leave when its line is only renamed, and later leaves under its new name alone", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const renamed = "other.example.com";
+    assert.deepEqual((await quickUp(stack.putLine(renamed, { address: site.etcd(3).address }, "etcd"))).steps, []);
+    assert.equal(
+      headOf(await stack.deleteLine(renamed).mustUp())[0],
+      `Retire ${renamed} (192.168.55.44), a host of etcd`,
+    );
+  });
+
+  it("is not mistaken for a member that took its place, now or later", async () => {
+    const replaceMember = (cluster: Cluster): void => {
+      const machine = cluster.machine(e3);
+      removeMemberOf(cluster, machine);
+      cluster.addMember([peerUrlOf(machine)]);
+      cluster.bootstrap(machine, cluster.members.at(-1)?.id ?? "");
+      cluster.startService(machine, "etcd");
+    };
+    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const early = stack.copy();
+    replaceMember(early.cluster);
+    assert.match(
+      await refusalOfUp(early),
+      /is not retired instead of the old host\. Put .* back below openshift-masters:etcd\.hosts/,
+    );
+    await quickUp(stack);
+    replaceMember(stack.cluster);
+    listInInventory(stack.cluster, "etcd", e3);
+    assert.match(
+      await refusalOfUp(stack),
+      new RegExp(`etcd has a member that is not declared: ${stack.cluster.members.at(-1)?.id}`),
+    );
+    assert.deepEqual((await quickUp(stack.putLine(e3))).actions, []);
+  });
+
+  it("is not stopped if it serves another cluster by now", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    const machine = stack.cluster.machine(e3);
+    removeMemberOf(stack.cluster, machine);
+    machine.etcdData = { member: "ee", cluster: "ff", hash: "1" };
+    stack.cluster.settle();
+    const run = await quickUp(stack);
+    assert.ok(!stepsOn(run).includes("stop-etcd-service etcd-3"));
+    assert.match(run.notes.join("\n"), /runs the etcd of another cluster/);
+  });
+
+  it("lists the Nodes whose flannel is not edited", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(e3);
+    addNode(stack.cluster, site.node(7));
+    assert.match(
+      (await quickUp(stack)).notes.join("\n"),
+      /^flannel keeps the endpoint of etcd-3 on 1 Node that nobody declares \(node-7\.example\.com\): declare/m,
+    );
+  });
+});
+
+describe("a member that is down and stays", () => {
+  const down = `member-down:${e2}`;
+
+  it("lets a master retire once that is acknowledged", async () => {
+    const stack = (await adoptedStack({ members: fourApart.members.slice(0, 3) })).deleteLine(m3);
+    powerOff(stack, e2);
+    assert.match(
+      await refusalOfUp(stack),
+      /To go on meanwhile, acknowledge `member-down:etcd-2\.example\.com`; deleting its line retires it/,
+    );
+    const run = await quickUp(stack.acknowledge(down));
+    assert.ok(run.actions.includes("delete-node master-3"));
+    assert.deepEqual(
+      run.steps.filter(({ host }) => host === e2),
+      [],
+    );
+  });
+
+  it("keeps the CA that it holds, even if a dead master leaves", async () => {
+    const stack = (await adoptedStack(fourApart)).deleteLine(m3);
+    for (const name of [e0, m3]) powerOff(stack, name);
+    const run = await quickUp(stack.acknowledge(`member-down:${e0}`, `host-gone:${m3}`));
+    assert.ok(run.actions.includes("delete-node master-3"));
+    assert.ok(stack.cluster.inventory.text.includes(`[etcd]\n${e0}\n`));
+  });
+
+  it("counts against the quorum", async () => {
+    const stack = (await adoptedStack(twoOnMasters)).deleteLine(m1).acknowledge(down, ...smallClusterRisks);
+    powerOff(stack, e2);
+    assert.match(await refusalOfUp(stack), /losing quorum: 1 of 2 members healthy, quorum needs 2 after the removal/);
+  });
+
+  it("has its etcd.conf fixed when it is back, however many runs later", async () => {
+    const stack = await adoptedStack(fourApart);
+    powerOff(stack, e2);
+    await quickUp(stack.deleteLine(e3).acknowledge(down));
+    await assertNoUpdate(stack);
+    await assertNoUpdate(stack);
+    setPower(stack.cluster, stack.cluster.machine(e2), true);
+    const run = await quickUp(stack);
+    assert.deepEqual(
+      run.steps.map((step) => `${step.do} ${step.host}`),
+      [`edit ${e2}`],
+    );
+    assert.ok(run.notes.includes(`\`${down}\` is acknowledged and needed no more: take it out of acknowledge`));
+  });
+
+  it("is not a way around a master that cannot be reached", async () => {
+    const stack = await adoptedStack();
+    powerOff(stack, m2);
+    assert.match(await refusalOfUp(stack.acknowledge(`member-down:${m2}`)), /every master that stays must be/);
+  });
+});
+
+describe("a master with `etcd: false`", () => {
+  const withoutMember = async (name: string): Promise<Stack> => (await adoptedStack()).putLine(name, { etcd: false });
+
+  /** The member of master-3 has left, and the key is gone again. */
+  const aboutToJoin = (): Promise<Stack> =>
+    preparedOnce("about to join", async () => {
+      const stack = await withoutMember(m3);
+      await quickUp(stack);
+      return stack.putLine(m3);
+    });
+
+  it("loses only its member: its API, Node, NO_PROXY and OpenShift's CA stay", async () => {
+    const stack = await withoutMember(m0);
+    const { cluster } = stack;
+    const run = await stack.mustUp();
+    assert.deepEqual(
+      stepsOn(run).filter((line) => !line.startsWith("restart-")),
+      [
+        ...["snapshot master-1", "hand-over master-1", "stop-leader master-0", "remove-member master-1"],
+        ...["edit-inventory this machine", "prove-cluster master-0", "report master-0"],
+      ],
+    );
+    assert.ok(run.steps.every((step) => step.do !== "hand-over" || step.authority === "etcd"));
+    assert.ok(run.actions.every((action) => !action.endsWith("master.env")));
+    assert.deepEqual(filesWith(cluster, `${m0}:2379`, ""), []);
+    assert.equal(cluster.inventory.text, installCluster().inventory.text.replace(`[etcd]\n${m0}\n`, "[etcd]\n"));
+    assert.equal(headOf(run)[0], "Take master-0.example.com (192.168.55.8) out of etcd: it stays a master");
+    await assertNoUpdate(stack);
+    await assertResumes(await withoutMember(m0));
+  });
+
+  it("has the inventory's edit committed, also after a kill before the commit", async () => {
+    const stack = (await withoutMember(m3)).configure({ inventory: { path: "/srv/stack/hosts", commit: true } });
+    stack.cluster.inventory.committed = stack.cluster.inventory.text;
+    const killed = stack.copy();
+    await quickUp(killed, killAt("commit-inventory"));
+    const message = `openshift-masters: ${m3} out of etcd\n\n- /srv/stack/hosts: take ${m3} out of [etcd]\n`;
+    for (const { steps } of [await quickUp(stack), await quickUp(killed)])
+      assert.deepEqual(
+        steps.flatMap((step) => (step.do === "commit-inventory" ? [step.commit.message] : [])),
+        [message],
+      );
+  });
+
+  it("may hold other data than the rest, which must agree and be the majority", async () => {
+    const stack = await withoutMember(m3);
+    const withHashes = (...hashes: string[]): Stack => {
+      for (const [n, hash] of hashes.entries())
+        Object.assign(stack.cluster.machine(masterName(n)).etcdData ?? {}, { hash });
+      return stack;
+    };
+    assert.match(await refusalOfUp(withHashes("1", "1", "2", "1")), /hold different data/);
+    withHashes("1", "1", "2", "2")
+      .putLine(m2, { etcd: false })
+      .acknowledge(...smallClusterRisks);
+    assert.match(await refusalOfUp(stack), /hold different data/);
+    assert.ok((await quickUp(withHashes("1", "1", "1", "2").putLine(m2))).actions.includes("remove-member master-3"));
+  });
+
+  it("joins again without the key, and every file is as before except for its own cluster state", async () => {
+    const stack = await aboutToJoin();
+    const run = await stack.mustUp();
+    assert.deepEqual(stepsOn(run).slice(0, 3), [
+      "snapshot master-0",
+      "set-aside-data master-3",
+      "join-member master-3",
+    ]);
+    const [expected, own] = [textsOfSite(installCluster()), `${m3}:${masterPaths.etcdConf}`];
+    assert.deepEqual(textsOfSite(stack.cluster), {
+      ...expected,
+      [own]: expected[own]?.replace("STATE=new", "STATE=existing"),
+    });
+    assert.deepEqual(headOf(run), [
+      "Join master-3.example.com (192.168.55.21) to etcd again",
+      "masters 4, as before · etcd 3 of 3 healthy → 4: one may fail, as before",
+    ]);
+    await assertNoUpdate(stack);
+    await assertResumes(await aboutToJoin());
+  });
+
+  it("leaves and joins as often as wanted, and is retired afterwards without a refusal about its new member", async () => {
+    const stack = await aboutToJoin();
+    for (const [line, action] of [
+      [{}, "join"],
+      [{ etcd: false }, "remove"],
+      [{}, "join"],
+    ] as const)
+      assert.ok((await quickUp(stack.putLine(m3, line))).actions.includes(`${action}-member master-3`));
+    assert.ok((await quickUp(stack.deleteLine(m3))).actions.includes("remove-member master-3"));
+  });
+
+  it("keeps its member and its data if the key is removed before the member is", async () => {
+    const stack = await withoutMember(m0);
+    const data = stack.cluster.machine(m0).etcdData;
+    await quickUp(stack, killAt("remove-member"));
+    const run = await quickUp(stack.putLine(m0));
+    assert.equal(run.actions[0], "join-member master-0");
+    assert.deepEqual(stack.cluster.machine(m0).etcdData, data);
+    assert.doesNotMatch(run.steps.flatMap(({ commands = [] }) => commands).join(), /member add|member\.removed/);
+  });
+
+  it("is only waited for if a run was killed right after its member was added", async () => {
+    const stack = await aboutToJoin();
+    const machine = stack.cluster.machine(m3);
+    machine.etcdFault = "crashes";
+    await quickUp(stack, { ...killAt("join-member", "within"), effects: 2 });
+    const added = stack.cluster.members.at(-1);
+    assert.equal(added?.started, false);
+    machine.etcdFault = undefined;
+    const [first] = (await quickUp(stack)).steps;
+    assert.equal(first?.title, `start its etcd member ${added.id}; then wait until it is as far as the others`);
+    await assertNoUpdate(stack);
+  });
+
+  it("joins only alone, and only while all others are healthy", async () => {
+    const stack = (await withoutMember(m3)).acknowledge(...smallClusterRisks);
+    await quickUp(stack);
+    await quickUp(stack.putLine(m2, { etcd: false }));
+    assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /which takes one at a time/);
+    stack.putLine(m2, { etcd: false }).putLine(m1, { etcd: false });
+    assert.match(await refusalOfUp(stack), /joins etcd and master-1\.example\.com leaves in one change/);
+    const whileDown = (await aboutToJoin()).acknowledge(`member-down:${m1}`);
+    whileDown.cluster.machine(m1).etcdFault = "unhealthy";
+    assert.match(await refusalOfUp(whileDown), /joins etcd only while every member is healthy/);
+  });
+
+  it("becomes the second member only if that is acknowledged", async () => {
+    const stack = await adoptedStack({ members: [0, 1].map(site.master) }, { acknowledge: [...smallClusterRisks] });
+    await quickUp(stack.putLine(m1, { etcd: false }));
+    assert.match(await refusalOfUp(stack.putLine(m1)), /acknowledge `second-member`/);
+    const { actions } = await quickUp(stack.acknowledge("second-member"));
+    assert.deepEqual(
+      actions.filter((line) => line.startsWith("join")),
+      ["join-member master-1"],
+    );
+  });
+
+  const unfit: Readonly<Record<string, (machine: Machine, cluster: Cluster) => unknown>> = {
+    "etcd.yaml is not in": ({ manifests }) => delete manifests["etcd.yaml"],
+    "are of another authority": (machine) =>
+      (machine.pki = { ...machine.pki, trust: { ...machine.pki.trust, etcd: ["0"] } }),
+    "peer.crt expired on": (machine) =>
+      (machine.pki = { ...machine.pki, certificates: [{ path: "/etc/etcd/peer.crt", ends: 1 }] }),
+    "which is not this host": (machine, cluster) =>
+      cluster.edit(machine, masterPaths.etcdConf, (text) => text.replaceAll(machine.address, "192.0.2.1")),
+    "is no plain name and URL": (_machine, cluster) =>
+      (cluster.members = cluster.members.map((member) => ({ ...member, name: "a;b" }))),
+  };
+  for (const [words, spoil] of Object.entries(unfit))
+    it(`does not join if: ${words}`, async () => {
+      const stack = await aboutToJoin();
+      spoil(stack.cluster.machine(m3), stack.cluster);
+      const refusal = await refusalOfUp(stack);
+      assert.ok(refusal.includes(words), refusal);
+    });
+
+  it("changes nothing for a master that never had a member, with the key or without it again", async () => {
+    const stack = await adoptedStack(twoOnMasters);
+    for (const line of [{ etcd: false }, {}]) assert.deepEqual((await quickUp(stack.putLine(m3, line))).steps, []);
+  });
+
+  it("is refused on all masters", async () => {
+    const stack = (await adoptedStack()).acknowledge(...smallClusterRisks);
+    for (const name of [m0, m1, m2, m3]) stack.putLine(name, { etcd: false });
+    assert.match(await refusalOfUp(stack), /no host would be left with a member of etcd/);
+  });
+});
+
+describe("a member that was removed manually", () => {
+  /** It was removed before the stack's first `up`, and was never declared. */
+  async function neverDeclared(prepare: (cluster: Cluster) => void = () => undefined): Promise<Stack> {
+    const cluster = installCluster(fourApart);
+    removeMemberOf(cluster, cluster.machine(e3));
+    prepare(cluster);
+    const stack = new Stack(cluster).deleteLine(e3);
+    await quickUp(stack);
+    return stack;
+  }
+
+  it("is refused while it is declared, and deleting its line removes the rest", async () => {
+    const stack = await adoptedStack(fourApart);
+    removeMemberOf(stack.cluster, stack.cluster.machine(e3));
+    assert.match(await refusalOfUp(stack), /if its member was removed on purpose, delete its line/);
+    assert.ok((await quickUp(stack.deleteLine(e3))).actions.includes("stop-etcd-service etcd-3"));
+    assert.deepEqual(filesWith(stack.cluster, e3), []);
+  });
+
+  it("is drift if nobody declares it: it is reported, and fixed without connecting to it", async () => {
+    const stack = await neverDeclared();
+    assert.notDeepEqual(filesWith(stack.cluster, e3), []);
+    const { plan, steps } = await stack.mustUp();
+    assert.match(oneLineOf(plan), /etcd-3\.example\.com is no member of etcd, and is still named as one in/);
+    assert.deepEqual(
+      steps.filter(({ host }) => host === e3),
+      [],
+    );
+    assert.deepEqual(filesWith(stack.cluster, e3), []);
+    await assertNoUpdate(stack);
+  });
+
+  it("is left alone if its URL may be a member's under another name", async () => {
+    const stack = await neverDeclared((cluster) => {
+      cluster.edit(cluster.machine(m1), masterPaths.masterConfig, (text) =>
+        text.replace(`  - https://${e2}:2379\n`, ""),
+      );
+    });
+    await assertNoUpdate(stack);
+    assert.ok(textOf(stack.cluster.machine(m1), masterPaths.masterConfig).includes(e3));
+  });
+
+  it("is left alone while it is being added", async () => {
+    await assertNoUpdate(await neverDeclared((cluster) => listInInventory(cluster, "new_etcd", e3)));
+  });
+});

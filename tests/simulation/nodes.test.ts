@@ -1,0 +1,416 @@
+/** Nodes that are retired by their lines. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
+import { scheduleOf } from "../../providers/change/schedule.ts";
+import type { Step } from "../../providers/change/step.ts";
+import { groupBy } from "../../providers/collections.ts";
+import { failureForEngine } from "../../providers/lifecycle/outcome.ts";
+import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
+import { nodeDrain } from "../../providers/node-drain/resource.ts";
+import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import type { StackConfig } from "../../simulator/config.ts";
+import { describeStep } from "../../simulator/describe.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import {
+  editHaproxies,
+  installCluster,
+  installNode,
+  listInInventory,
+  setPower,
+  site,
+} from "../../simulator/model/install.ts";
+import { backendText, shortName } from "../../simulator/model/texts.ts";
+import { appBudget, appPod } from "../../simulator/model/workloads.ts";
+import { withoutProperties } from "../../simulator/released-state.ts";
+import { type Run, Stack } from "../../simulator/stack.ts";
+import {
+  adoptedStack,
+  afterEachKill,
+  assertNoUpdate,
+  masterName,
+  nodeName,
+  oneLineOf,
+  quickUp,
+  refusalOfUp,
+  textsOfSite,
+} from "./support.ts";
+
+const [infra0, infra1] = [site.infra(0).name, site.infra(1).name];
+const [node0, node1, node2, node3] = [nodeName(0), nodeName(1), nodeName(2), nodeName(3)];
+
+function withApplications(stack: Stack, pods: readonly RoomPod[], budgets: Budget[]): Stack {
+  const { cluster } = stack;
+  cluster.pods = [...cluster.pods.filter(({ namespace }) => namespace !== "demo"), ...pods];
+  cluster.budgets = budgets;
+  return stack;
+}
+
+/** Two routers in the pools, and four compute nodes, of which node-0 is empty. */
+async function adoptedWithNodes(config: Partial<StackConfig> = {}): Promise<Stack> {
+  const stack = await adoptedStack({ nodes: 4, routers: 2 }, { retireNodes: true, ...config });
+  return withApplications(
+    stack,
+    [appPod("web", node1), appPod("web", node2), appPod("mail", node3)],
+    [appBudget("web", 1)],
+  );
+}
+
+const without = (stack: Stack, ...names: string[]): Stack =>
+  names.reduce((now, name) => now.deleteLine(name, "nodes"), stack);
+
+const allSteps = ({ steps }: Run): string[] => steps.map(describeStep);
+
+const workerNodes = ({ nodes }: Cluster): string[] =>
+  nodes.map(({ name }) => shortName(name)).filter((name) => !name.startsWith("master"));
+
+const drainsOf = ({ steps }: Run): Step<"drain-node">[] => steps.filter((step) => step.do === "drain-node");
+
+describe("nodes whose lines are deleted", () => {
+  it("leave pools, cluster and inventory in that order, and the control plane is not touched", async () => {
+    const stack = without(await adoptedWithNodes(), infra1, node1);
+    const run = await stack.mustUp();
+    assert.deepEqual(allSteps(run), [
+      ...[
+        "balance lb-0",
+        "balance lb-1",
+        "cordon infra-1",
+        "cordon node-1",
+        "drain-node infra-1",
+        "drain-node node-1",
+        "scale master-0",
+      ],
+      ...["infra-1", "node-1"].flatMap((name) => [
+        `stop-node-service ${name} origin-node`,
+        `stop-node-service ${name} flanneld`,
+        `delete-node ${name}`,
+      ]),
+      ...["edit-inventory this machine", "prove-cluster master-0", "report infra-1", "report node-1"],
+    ]);
+    assert.deepEqual(run.steps.find((step) => step.do === "scale")?.commands, [
+      "oc scale deploymentconfig/router -n default '--current-replicas=2' '--replicas=1'",
+    ]);
+    assert.deepEqual(workerNodes(stack.cluster), ["infra-0", "node-0", "node-2", "node-3"]);
+    assert.doesNotMatch(Object.values(textsOfSite(stack.cluster)).join(), /infra-1|node-1\b/);
+    assert.match(
+      run.notes.join("\n"),
+      /2 pods ask for 1 CPU, 2 GiB; 4 hosts have .* free; memory asked for: 10 % → 16 %; none stays/,
+    );
+    await assertNoUpdate(stack);
+  });
+
+  it("are finished by the next run, whichever step the first was killed at", async () => {
+    const start = without(await adoptedWithNodes(), infra1, node1);
+    const undisturbed = start.copy();
+    await quickUp(undisturbed);
+    await afterEachKill(start, async (stack) => {
+      assert.ok(allSteps(await quickUp(stack)).includes("report node-1"));
+      assert.deepEqual(workerNodes(stack.cluster), workerNodes(undisturbed.cluster));
+      assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(undisturbed.cluster));
+      await assertNoUpdate(stack);
+    });
+  });
+
+  it("are cordoned before a master that leaves with them is drained, so that its pods cannot move to them", async () => {
+    const stack = without(await adoptedWithNodes(), node3).deleteLine(masterName(3));
+    assert.deepEqual(
+      (await quickUp(stack)).actions.filter((step) => /^(?:cordon|drain|delete-node)/.test(step)),
+      [
+        "cordon node-3",
+        "cordon master-3",
+        "drain master-3",
+        "drain-node node-3",
+        "delete-node master-3",
+        "delete-node node-3",
+      ],
+    );
+    await assertNoUpdate(stack);
+  });
+
+  it("are known by the names of their Nodes, and reached as their deleted lines said", async () => {
+    const stack = new Stack(installCluster({ nodes: 4 })).configure({ retireNodes: true }).deleteLine(node3);
+    const machine = Object.assign(stack.cluster.machine(node3), { sshPort: 2222 });
+    await quickUp(stack.putLine("mail.example.com", { address: machine.address, port: 2222 }, "nodes"));
+    await quickUp(stack.deleteLine("mail.example.com"));
+    assert.deepEqual([stack.cluster.findNode(node3), machine.services["origin-node"]?.enabled], [undefined, false]);
+  });
+});
+
+describe("a line that retires nothing", () => {
+  const { address } = site.node(1);
+  const cases: Record<string, (stack: Stack) => Stack> = {
+    "is deleted without retireNodes": (stack) => without(stack, node1).configure({ retireNodes: false }),
+    "is renamed": (stack) => without(stack, node1).putLine("node-1", { address }, "nodes"),
+    "gets another address": (stack) => stack.putLine(node1, { address: "192.168.55.99" }),
+  };
+  for (const [what, edit] of Object.entries(cases))
+    it(`${what}, nor later`, async () => {
+      const stack = edit(await adoptedWithNodes());
+      assert.deepEqual((await quickUp(stack)).steps, []);
+      assert.deepEqual((await quickUp(stack.configure({ retireNodes: true }))).steps, []);
+    });
+
+  for (const list of ["masters", "etcd", "loadBalancers"] as const)
+    it(`moves to ${list}`, async () => {
+      const stack = without(await adoptedWithNodes(), node1);
+      const { notes, reasons } = await stack
+        .putLine(list === "loadBalancers" ? "other" : node1, { address }, list)
+        .preflight();
+      assert.deepEqual(
+        reasons.filter(({ code }) => code.startsWith("node-") && code !== "node-missing"),
+        [],
+      );
+      assert.match(notes.join(), /only forgotten: node-1\S*, since .* is declared below/);
+    });
+
+  it("is put back in the middle: the plan lists what is left to undo", async () => {
+    const stack = await adoptedWithNodes();
+    await quickUp(without(stack, node1), killAt("stop-node-service"));
+    const run = await quickUp(stack.putLine(node1));
+    assert.deepEqual(run.steps, []);
+    assert.match(run.notes.join("\n"), /node-1\S* stays, half retired: `oc adm uncordon node-1\.example\.com`/);
+  });
+
+  it("was last seen by an earlier release: that is refused", async () => {
+    const stack = await adoptedWithNodes({ retireNodes: false });
+    stack.state = withoutProperties(stack.state, ["knownNodes"]);
+    const retire = (some: Stack): Stack => without(some, node1).configure({ retireNodes: true });
+    assert.match(await refusalOfUp(retire(stack.copy())), /node-1\S* cannot be retired yet/);
+    await assertNoUpdate(stack);
+    assert.ok((await quickUp(retire(stack))).actions.includes("delete-node node-1"));
+  });
+});
+
+describe("a node's retirement has an end", () => {
+  it("spares a host that gets its name and address next year, with or without a Node", async () => {
+    const stack = without(await adoptedWithNodes(), infra1);
+    const { cluster } = stack;
+    await quickUp(stack);
+    const successor = stack.waitDays(365).cluster.addMachine(infra1, site.infra(1).address);
+    editHaproxies(cluster, (text) => text + backendText("again", [successor], 80));
+    listInInventory(cluster, "nodes", infra1);
+    await assertNoUpdate(stack);
+    installNode(cluster, successor);
+    assert.deepEqual((await quickUp(stack)).steps, []);
+  });
+
+  it("does not apply to a load balancer that is declared later", async () => {
+    const stack = await adoptedWithNodes({
+      loadBalancers: { [site.balancer(0).name]: { address: site.balancer(0).address } },
+    });
+    await quickUp(without(stack, infra1));
+    assert.deepEqual((await quickUp(stack.putLine(site.balancer(1).name))).steps, []);
+  });
+
+  it("leaves the state as it was if a part fails that outlives the Node", () => {
+    const run = {
+      news: { masters: {}, nodesOut: { a: { address: "b" } } },
+      olds: { masters: {} },
+      left: [],
+      records: [],
+      record: {},
+    };
+    assert.ok(!("properties" in failureForEngine(ansibleInventory, "no", run)));
+    assert.ok("properties" in failureForEngine(nodeDrain, "no", run));
+  });
+});
+
+describe("a node that may not leave", () => {
+  const cases: Record<string, readonly [change: (cluster: Cluster) => unknown, leaves: string[], says: RegExp]> = {
+    "has another Node and machine": [
+      (cluster) => Object.assign(cluster.node(node1), { created: 5, machine: "ab" }),
+      [node1],
+      /is not the node of the last `pulumi up`: its Node was registered anew/,
+    ],
+    "has the address of another Node": [
+      (cluster) => (cluster.node(node2).address = site.node(1).address),
+      [node1],
+      /its address is that of the Node node-2/,
+    ],
+    "does not answer": [
+      (cluster) => (cluster.machine(node1).ssh = false),
+      [node1],
+      /acknowledge `host-gone:node-1\.example\.com`/,
+    ],
+    "is answered for by another machine": [
+      (cluster) => (cluster.machine(node1).id = "abc"),
+      [node1],
+      /answers another machine: its machine id is abc/,
+    ],
+    "is answered for by a clone with another Node's name": [
+      (cluster) => (cluster.machine(node1).name = node2),
+      [node1],
+      /answers another machine: it calls itself node-2/,
+    ],
+    "has the only copy of a volume": [
+      ({ volumes }) => volumes.push({ name: "pv-1", claim: "demo/data", address: site.node(1).address }),
+      [node1],
+      /node-1\S* stores data of the cluster: it has the only copy of the volume pv-1 \(demo\/data\)/,
+    ],
+    "has the last routers": [
+      () => undefined,
+      [infra0, infra1],
+      /no pod of default\/router would run any more.*no-host-left:router/,
+    ],
+  };
+  for (const [what, [change, leaves, says]] of Object.entries(cases))
+    it(what, async () => {
+      const stack = without(await adoptedWithNodes(), ...leaves);
+      change(stack.cluster);
+      assert.match(await refusalOfUp(stack), says);
+    });
+
+  it("has a Node with neither the name nor the address of its line", async () => {
+    const stack = new Stack(installCluster({ nodes: 4 })).configure({ retireNodes: true }).deleteLine(node3);
+    stack.cluster.node(node3).address = "10.0.0.1";
+    await quickUp(stack.putLine("mail", { address: site.node(3).address }, "nodes"));
+    assert.match(
+      await refusalOfUp(stack.deleteLine("mail")),
+      /the host there is the Node node-3\S*, by what it calls itself/,
+    );
+  });
+
+  /** Refusals that Preflight gives only after it has waited a minute. */
+  async function awaited(change: (cluster: Cluster) => unknown, ...leaves: string[]): Promise<string> {
+    const stack = without(await adoptedWithNodes(), ...leaves);
+    change(stack.cluster);
+    const started = stack.cluster.now;
+    const { refusal } = await stack.preflight();
+    assert.equal(stack.cluster.now - started >= 60, refusal !== "");
+    return refusal;
+  }
+
+  it("is the only one that is UP in a pool", async () => {
+    const stopRouter = (cluster: Cluster): unknown =>
+      (cluster.pods = cluster.pods.map((pod) => (pod.node === infra0 ? { ...pod, hostPorts: [] } : pod)));
+    assert.match(
+      await awaited(stopRouter, infra1),
+      /lb-1.example.com: only hosts that leave are UP in backend router80/,
+    );
+  });
+
+  it("is not Ready and has pods", async () => {
+    assert.match(await awaited((cluster) => (cluster.node(node1).ready = false), node1), /is not Ready/);
+  });
+
+  it("is blocked by a PDB, and no other node is left to drain", async () => {
+    const block = (cluster: Cluster): unknown => (cluster.budgets = [appBudget("web", 0)]);
+    assert.match(await awaited(block, node1), /the drain of node-1\S* would be blocked/);
+    assert.equal(await awaited(block, node1, node3), "");
+  });
+});
+
+describe("a node that is gone", () => {
+  for (const ready of [true, false])
+    it(`is ${ready ? "drained while its Node is Ready" : "not drained"}, and nothing is done on it`, async () => {
+      const stack = without(await adoptedWithNodes(), node1).acknowledge(`host-gone:${node1}`);
+      setPower(stack.cluster, Object.assign(stack.cluster.machine(node1), { ssh: false }), ready);
+      const { actions } = await quickUp(stack);
+      assert.deepEqual(actions.slice(0, -1), [
+        "cordon node-1",
+        ...(ready ? ["drain-node node-1"] : []),
+        "delete-node node-1",
+      ]);
+    });
+
+  it("only leaves pools and inventory, if somebody has deleted its Node", async () => {
+    const stack = without(await adoptedWithNodes(), infra1);
+    stack.cluster.deleteNode(infra1);
+    const { steps } = await quickUp(stack);
+    assert.deepEqual(
+      [...new Set(steps.map((step) => step.do))],
+      ["balance", "edit-inventory", "prove-cluster", "report"],
+    );
+  });
+});
+
+describe("a node with an etcd member", () => {
+  const host = site.etcd(0).name;
+
+  async function withMemberOnNode(): Promise<Stack> {
+    const cluster = installCluster({ members: [0, 1, 2, 3].map(site.etcd) });
+    installNode(cluster, cluster.machine(host));
+    const stack = new Stack(cluster).configure({ retireNodes: true });
+    await quickUp(stack);
+    return stack;
+  }
+
+  it("keeps its member and docker, and a note says so", async () => {
+    const stack = without(await withMemberOnNode(), host);
+    const { actions, notes } = await quickUp(stack);
+    assert.deepEqual(
+      actions.filter((action) => action.startsWith("stop-")),
+      ["stop-node-service etcd-0 origin-node"],
+    );
+    assert.ok(actions.includes("delete-node etcd-0"));
+    assert.match(notes.join("\n"), /keeps its member of etcd/);
+    assert.ok(stack.cluster.inventoryGroup("etcd").includes(host));
+    await assertNoUpdate(stack);
+  });
+
+  it("gives up its two roles in two changes, in either order", async () => {
+    const start = await withMemberOnNode();
+    assert.match(await refusalOfUp(start.copy().deleteLine(host)), /leaves as a node and as a host of etcd/);
+    for (const lists of [
+      ["nodes", "etcd"],
+      ["etcd", "nodes"],
+    ] as const) {
+      const stack = start.copy();
+      const actions: string[] = [];
+      for (const list of lists) actions.push(...(await quickUp(stack.deleteLine(host, list))).actions);
+      assert.equal(actions.filter((step) => /^(?:remove-member|delete-node)/.test(step)).length, 2);
+    }
+  });
+});
+
+describe("the drains of several nodes", () => {
+  const wavesIn = (run: Run): string[][] =>
+    [...groupBy(drainsOf(run), ({ wave }) => wave?.number).values()].map((steps) => steps.map(({ node }) => node));
+  const withoutThree = (stack: Stack): Stack => without(stack, node1, node2, node3);
+
+  it("run one after the other, and each waits for the pods that were evicted before", async () => {
+    const run = await quickUp(withoutThree(await adoptedWithNodes()));
+    assert.deepEqual(wavesIn(run), [[node1], [node2], [node3]]);
+    const web = { namespace: "demo", owner: "ReplicationController", controller: "web", ready: 2 };
+    assert.deepEqual(
+      drainsOf(run).map(({ awaits }) => awaits),
+      [[], [web], []],
+    );
+  });
+
+  it("run together up to drain.atOnce, but never with a PDB or an application in common", async () => {
+    const shared = { labels: new Map([["app", "web"]]) };
+    const ways: [RoomPod[], Budget[]][] = [
+      [[appPod("a", node1, shared), appPod("b", node2, shared)], [appBudget("web", 2)]],
+      [[appPod("a", node1), appPod("a", node2)], []],
+    ];
+    for (const [pods, budgets] of ways) {
+      const stack = withApplications(await adoptedWithNodes(), pods, budgets).configure({ drain: { atOnce: 3 } });
+      const run = await quickUp(withoutThree(stack));
+      assert.deepEqual(wavesIn(run), [[node1, node3], [node2]]);
+      assert.deepEqual(
+        scheduleOf(drainsOf(run), 1).map(({ atOnce }) => atOnce),
+        [2, 1],
+      );
+    }
+  });
+
+  it("are one line of the plan, and the routers another", async () => {
+    const planOf = async (...names: string[]): Promise<string> =>
+      oneLineOf((await without(await adoptedWithNodes(), ...names).mustUp()).plan);
+    assert.match(
+      await planOf(infra1, node1),
+      /^Retire 2 nodes: infra-1, node-1 nodes 6 → 4 · .* 2 drain 2 pods move: infra-1, then node-1 .* 3 scale default\/router 2 → 1/,
+    );
+    assert.match(await planOf(infra1, node0, node1, node2, node3), /4 pods move: 5 hosts in 5 turns/);
+  });
+
+  it("end with the node that a PDB blocks, which the plan reports; the others are drained", async () => {
+    const stack = withApplications(await adoptedWithNodes(), [appPod("web", node1)], [appBudget("web", 0)]);
+    const run = await withoutThree(stack).up();
+    assert.deepEqual(wavesIn(run), [[node2], [node3], [node1]]);
+    assert.match(run.notes.join("\n"), /the drain of node-1\S* would be blocked: the budget demo\/web/);
+    assert.match(run.error, /2 of 3 nodes drained: .*; not drained: node-1/);
+  });
+});

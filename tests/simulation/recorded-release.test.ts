@@ -1,0 +1,68 @@
+/** What commit b761816e did and stored on the lab: the model takes the same steps, and today's code opens its states. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { parse } from "yaml";
+import { returnsInInputs } from "../../providers/change/returns.ts";
+import type { RememberedHosts } from "../../providers/change/world.ts";
+import { unhideProperties } from "../../providers/lifecycle/provider.ts";
+import { settingsFrom } from "../../providers/settings.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
+import { playOnModel, stepsInTranscript } from "./operations.ts";
+import { type CheckpointResource, assumeIdentities, resourcesIn } from "./stored-state.ts";
+import { assertNoAction, textsOfSite } from "./support.ts";
+
+const recordings = readRecordings("b761816e");
+
+/** Puts the recorded state and its acknowledgements into a stack whose cluster is at the same point. */
+function withRecordedState(stack: Stack, { state, config, identities, transcript }: Recording): Stack {
+  const { cluster } = stack;
+  const { resources: stored } = (JSON.parse(state) as { checkpoint: { latest: { resources: CheckpointResource[] } } })
+    .checkpoint.latest;
+  const provider = stored.find(({ urn }) => urn.includes("pulumi:providers:pulumi-nodejs"))?.inputs ?? {};
+  const resources = resourcesIn(stored);
+  const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
+  const { lastReturn } = returnsInInputs(inputs);
+  const known = inputs["known"] as RememberedHosts;
+  for (const balancer of cluster.balancers) balancer.id = known[balancer.name]?.machine ?? "";
+  assumeIdentities(cluster, identities);
+  for (const node of cluster.nodes) if (node.returned !== undefined) node.returned = lastReturn[node.name] ?? "";
+  const [lastTime = ""] = transcript.match(/(?<=^\{"at":")[^"]+/gm)?.slice(-1) ?? [];
+  cluster.now = Math.ceil(Date.parse(lastTime) / 1000) + 60;
+  stack.state = {
+    resources,
+    settings: settingsFrom((key) => provider[`openshift-masters:${key}`] as string | undefined),
+  };
+  return stack.acknowledge(
+    ...((parse(config) as { config: Record<string, string[]> }).config["openshift-masters:acknowledge"] ?? []),
+  );
+}
+
+for (const story of operationStories)
+  describe(Object.keys(story.operations).join(", "), async () => {
+    for (const { operation, killed, finished, steps } of await playOnModel(story)) {
+      const recorded = (when: "killed" | "finished"): Recording =>
+        recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
+
+      it(`${operation}: the model takes the steps that the lab took`, () => {
+        assert.deepEqual(steps, stepsInTranscript(recorded("finished").transcript));
+      });
+
+      it(`${operation}: a run that was killed under that release is finished`, async () => {
+        const stack = withRecordedState(killed.copy(), recorded("killed"));
+        assert.notDeepEqual((await stack.mustUp()).actions, []);
+        assert.deepEqual(textsOfSite(stack.cluster), textsOfSite(finished.cluster));
+        await assertNoAction(stack);
+      });
+
+      it(`${operation}: a finished run's state opens, and nothing is changed`, async () => {
+        const stack = withRecordedState(finished.copy(), recorded("finished"));
+        await assertNoAction(stack);
+        await assertNoAction(stack);
+      });
+    }
+  });
+
+it("the recordings have no path of the machine that made them", () => {
+  assert.doesNotMatch(JSON.stringify(recordings), /"\/(?:tmp|work)\/|\/root\/\.cache/);
+});

@@ -1,0 +1,302 @@
+/** A master is replaced: by an empty machine at its address, or by one that was scaled up. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isStillDue } from "../../providers/change/read-back.ts";
+import type { Step } from "../../providers/change/step.ts";
+import { mapValues } from "../../providers/collections.ts";
+import { refusalOfUnshownEdit, shownFiles } from "../../providers/lifecycle/outcome.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { sha256Hex } from "../../providers/text/sha256.ts";
+import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import {
+  addMaster,
+  editHaproxies,
+  installCluster,
+  reinstall,
+  removeMemberOf,
+  setPower,
+  site,
+} from "../../simulator/model/install.ts";
+import { type Machine, textOf } from "../../simulator/model/machine.ts";
+import { haproxyPath } from "../../simulator/model/texts.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import {
+  adoptedStack,
+  afterEachKill,
+  assertNoUpdate,
+  masterName,
+  nodeName,
+  quickUp,
+  refusalOfUp,
+  startedOn,
+  kindsInOrder,
+  textsOfSite,
+} from "./support.ts";
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+const [lb0, node0] = [site.balancer(0).name, nodeName(0)];
+
+/** A master may come before or after the last entry of NO_PROXY, and a scale-up lists it last in the inventory. */
+const textsWithout = (cluster: Cluster, ...except: string[]): Record<string, string> =>
+  mapValues(textsOfSite(cluster, ...except), (text, key) =>
+    key === "inventory" ? text.split("\n").sort().join("\n") : text.replace(",172.30.0.1", ""),
+  );
+
+const powerOff = ({ cluster }: Stack, name: string): void => setPower(cluster, cluster.machine(name), false);
+
+describe("a master's machine is lost, and an empty one has its name and address", () => {
+  const replace = (stack: Stack, name: string): Stack =>
+    stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(name))));
+  const lost = async (name = m2): Promise<Stack> => replace(await adoptedStack({ masters: 3 }), name);
+
+  async function assertWhole(stack: Stack, name: string): Promise<void> {
+    const { cluster } = stack;
+    assert.deepEqual(textsWithout(cluster, name), textsWithout(installCluster({ masters: 3 }), name));
+    assert.deepEqual(startedOn(cluster.machine(name)), ["apiserver.yaml", "controller.yaml", "etcd.yaml"]);
+    assert.deepEqual([cluster.members.length, cluster.voters.length], [3, 3]);
+    const next = await quickUp(stack);
+    assert.deepEqual(next.steps, []);
+    assert.doesNotMatch(next.notes.join("\n"), /is another/);
+    assert.match(next.notes.join("\n"), /machine-changed\S+ is acknowledged and needed no more/);
+  }
+
+  it("one run takes a snapshot, restores its files, replaces the dead member, and only then sends it clients", async () => {
+    const stack = await lost();
+    const dead = stack.cluster.members.find(({ name }) => name === m2)?.id;
+    const { steps } = await stack.mustUp();
+    assert.deepEqual(kindsInOrder(steps), [
+      ...["backup", "snapshot", "restore-master", "edit", "start-node-service", "take-out", "remove-lost-member"],
+      ...["join-member", "enable-manifest", "restore-node", "put-back", "prove-cluster"],
+    ]);
+    assert.equal(steps.find((step) => step.do === "remove-lost-member")?.member, dead);
+    await assertWhole(stack, m2);
+  });
+
+  for (const name of [m2, m0])
+    it(`${name}: after a kill at any step, the next run finishes`, async () => {
+      await afterEachKill(await lost(name), async (stack) => {
+        await quickUp(stack);
+        await assertWhole(stack, name);
+      });
+    });
+
+  it("the very next change may retire it, or find its machine lost again", async () => {
+    const stack = await lost();
+    await quickUp(stack);
+    const retired = await quickUp(
+      stack
+        .copy()
+        .deleteLine(m2)
+        .acknowledge(...smallClusterRisks),
+    );
+    assert.ok(kindsInOrder(retired.steps).includes("remove-member"));
+    const kinds = kindsInOrder((await quickUp(replace(stack, m2))).steps);
+    assert.deepEqual(kinds.slice(0, 3), ["backup", "snapshot", "restore-master"]);
+    assert.ok(kinds.includes("remove-lost-member"));
+  });
+
+  it("given up at any step, with the machine powered off, it is retired as a dead master", async () => {
+    await afterEachKill(await lost(), async (stack) => {
+      powerOff(stack, m2);
+      await quickUp(stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`));
+      assert.equal(stack.cluster.members.length, 2);
+      assert.doesNotMatch(JSON.stringify(textsOfSite(stack.cluster, m2)), /master-2|55\.13/);
+    });
+  });
+
+  it("a master that was retired while it was dead comes back once the machine is acknowledged", async () => {
+    const stack = await adoptedStack();
+    powerOff(stack, m3);
+    await quickUp(stack.deleteLine(m3).acknowledge(`host-gone:${m3}`));
+    const risk = newMachineRisk(reinstall(stack.cluster, site.master(3)));
+    assert.match(
+      await refusalOfUp(stack.putLine(m3).acknowledge()),
+      new RegExp(`is an empty machine.* acknowledge \`${risk}\``),
+    );
+    const { steps } = await quickUp(stack.acknowledge(risk));
+    assert.deepEqual(kindsInOrder(steps).slice(2, 6), ["restore-master", "edit", "start-node-service", "join-member"]);
+    assert.deepEqual(textsWithout(stack.cluster, m3), textsWithout(installCluster(), m3));
+  });
+
+  it("the machine gets nothing unless its own id is acknowledged", async () => {
+    const stack = await lost();
+    const says = new RegExp(
+      `master-2\\S+ \\(192\\.168\\.55\\.13\\) is an empty machine.*console says ${stack.cluster.machine(m2).id}`,
+    );
+    for (const risks of [[], [`machine-changed:${m2}`], [`machine-changed:${m2}:${"f".repeat(12)}`]])
+      assert.match(await refusalOfUp(stack.acknowledge(...risks)), says);
+  });
+
+  it("an id that is left acknowledged does nothing to a master that works", async () => {
+    const stack = await adoptedStack({ masters: 3 });
+    assert.deepEqual((await quickUp(stack.acknowledge(newMachineRisk(stack.cluster.machine(m2))))).steps, []);
+  });
+
+  const lacks = {
+    packages: "yum install origin-node-3.11.0-1.x86_64",
+    images: ["docker pull r/cp:v3.11"],
+    otherPackages: [],
+  };
+  const cases: [string, (machine: Machine, cluster: Cluster) => unknown, RegExp][] = [
+    [
+      "it has no archive",
+      (_machine, cluster) => (cluster.archives = cluster.archives.filter(({ host }) => host !== m2)),
+      /there is no whole archive of it; mend that, or take its line out, let openshift-ansible/,
+    ],
+    [
+      "packages and images are missing",
+      (machine) => (machine.lacks = lacks),
+      /`yum install origin-node-3\.11\.0-1\.x86_64`.*`docker pull r\/cp:v3\.11`/,
+    ],
+    [
+      "a kubelet runs there",
+      ({ services }, cluster) => (services["origin-node"] = { enabled: true, since: cluster.now }),
+      /origin-node runs there/,
+    ],
+    [
+      "the archive is older than the cluster's CA",
+      (_machine, { voters }) =>
+        voters.map((peer) => (peer.pki = { ...peer.pki, trust: { ...peer.pki.trust, etcd: ["0".repeat(64)] } })),
+      /etcd\/ca\.crt lacks/,
+    ],
+    [
+      "its Node is still Ready after a minute, so the old machine may be running",
+      (_machine, cluster) => (cluster.node(m2).ready = true),
+      /the Node master-2\S+ is still Ready/,
+    ],
+  ];
+  for (const [what, change, says] of cases)
+    it(`refused: ${what}`, async () => {
+      const stack = await lost();
+      change(stack.cluster.machine(m2), stack.cluster);
+      assert.match(await refusalOfUp(stack), says);
+    });
+
+  it("refused: another member is unhealthy", async () => {
+    const stack = replace(await adoptedStack({ masters: 5 }), m2);
+    stack.cluster.machine(m1).etcdFault = "unhealthy";
+    assert.match(await refusalOfUp(stack), /member on master-1\S+ is not healthy/);
+  });
+});
+
+describe("a master was scaled up, without the load balancers", () => {
+  /** It works and is declared; the pools, and flannel, NO_PROXY and etcd.conf of the others, do not list it. */
+  async function scaledUp(masters = 3): Promise<Stack> {
+    const stack = await adoptedStack({ masters }, masters < 3 ? { acknowledge: [...smallClusterRisks] } : {});
+    return stack.putLine(addMaster(stack.cluster, site.master(masters)).name);
+  }
+
+  /** As if the four had always been there, and this one had been retired. */
+  async function textsAfterRetiring(name: string): Promise<object> {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(name));
+    return textsWithout(stack.cluster, name);
+  }
+
+  const poolEdits = (steps: readonly Step[]): string[] =>
+    steps.flatMap((step) => (step.do === "balance" && step.host === lb0 ? [step.title.replace(/, reload.*/, "")] : []));
+
+  it("it is added wherever it is missing; if it is missing nowhere, it is only backed up", async () => {
+    const stack = await scaledUp();
+    await stack.mustUp();
+    assert.deepEqual(textsWithout(stack.cluster), textsWithout(installCluster()));
+    await assertNoUpdate(stack);
+    const whole = await adoptedStack({ masters: 3 });
+    addMaster(whole.cluster, site.master(3), { everywhere: true });
+    whole.cluster.edit(whole.cluster.machine(m0), masterPaths.masterConfig, (text) => text);
+    assert.deepEqual(kindsInOrder((await quickUp(whole.putLine(m3))).steps), ["backup", "snapshot"]);
+  });
+
+  it("in place of a living master: it is in the pools first, and every API and flanneld restarts once", async () => {
+    const stack = (await scaledUp()).deleteLine(m0);
+    const { steps } = await stack.mustUp();
+    assert.deepEqual(poolEdits(steps), [`put ${m3} into the pools`, `take ${m0} out of the pools`]);
+    const hostsOf = (kind: Step["do"]): string[] => steps.flatMap((step) => (step.do === kind ? step.host : [])).sort();
+    assert.deepEqual(hostsOf("restart-master"), [m1, m2, m3]);
+    assert.deepEqual(hostsOf("restart-flannel"), [m1, m2, m3, node0]);
+    assert.deepEqual(textsWithout(stack.cluster, m0), await textsAfterRetiring(m0));
+  });
+
+  it("both edits of haproxy's file are among those that were shown, the second on what the first writes", async () => {
+    const { steps } = await quickUp((await scaledUp()).deleteLine(m2));
+    const edits = steps.filter((step) => step.do === "balance").filter(({ host }) => host === lb0);
+    const [first, second] = edits.flatMap((step) => step.edits);
+    assert.equal(second?.before.sha256, sha256Hex(first?.after ?? ""));
+    for (const step of edits) assert.equal(refusalOfUnshownEdit(step, { files: shownFiles(edits) }), undefined);
+    assert.deepEqual(
+      edits.map((step) => isStillDue(step, edits.slice(1))),
+      [false, true],
+    );
+  });
+
+  it("in place of a dead master: that one leaves the pools with the first reload", async () => {
+    const stack = (await scaledUp()).deleteLine(m2).acknowledge(`host-gone:${m2}`);
+    powerOff(stack, m2);
+    assert.deepEqual(poolEdits((await quickUp(stack)).steps), [`put ${m3} into the pools, take ${m2} out`]);
+    assert.deepEqual(textsWithout(stack.cluster, m2), await textsAfterRetiring(m2));
+  });
+
+  it("in place of the only master: no pool or list is ever empty", async () => {
+    const stack = (await scaledUp(1)).deleteLine(m0).acknowledge("below-three-masters");
+    await quickUp(stack);
+    assert.match(
+      textOf(stack.cluster.machine(lb0), haproxyPath),
+      /mode tcp\n +server +master1 192\.168\.55\.12:8443 check\n$/,
+    );
+    assert.match(
+      textOf(stack.cluster.machine(node0), masterPaths.flanneld),
+      /ENDPOINTS=https:\/\/master-1\.example\.com:2379\n/,
+    );
+  });
+
+  it("after a kill at any step, the next run finishes", async () => {
+    const wanted = await textsAfterRetiring(m2);
+    await afterEachKill((await scaledUp()).deleteLine(m2), async (stack) => {
+      await quickUp(stack);
+      assert.deepEqual(textsWithout(stack.cluster, m2), wanted);
+      await assertNoUpdate(stack);
+    });
+  });
+
+  it("a node that did not answer gets the endpoint later, in a cluster from which a master has left before", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3));
+    const node = stack.cluster.machine(node0);
+    stack.putLine(addMaster(stack.cluster, site.master(4)).name);
+    node.ssh = false;
+    await quickUp(stack);
+    assert.deepEqual((await quickUp(stack)).steps, []);
+    node.ssh = true;
+    await quickUp(stack);
+    assert.match(
+      textOf(node, masterPaths.flanneld),
+      /master-2\.example\.com:2379,https:..master-4\.example\.com:2379\n/,
+    );
+  });
+
+  const cases: [string, (cluster: Cluster) => unknown, RegExp][] = [
+    ["it has no Node", (cluster) => cluster.deleteNode(m3), /master-3\S+ is declared and has no Node/],
+    [
+      "it has no member",
+      (cluster) => removeMemberOf(cluster, cluster.machine(m3)),
+      /master-3\S+ is declared and is not a member/,
+    ],
+    [
+      "the inventory lacks it",
+      ({ inventory }) => (inventory.text = inventory.text.replaceAll(`${m3}\n`, "")),
+      /master-3\S+ is declared and not in \[masters\]/,
+    ],
+    [
+      "its server line would be a guess",
+      (cluster) => editHaproxies(cluster, (text) => text.replaceAll(" check", " check cookie a")),
+      /lb-0\S+ .*is no model for master-3\S+ add its server line by hand/,
+    ],
+  ];
+  for (const [what, change, says] of cases)
+    it(`no master is retired for it if ${what}`, async () => {
+      const stack = (await scaledUp()).deleteLine(m2);
+      change(stack.cluster);
+      assert.match(await refusalOfUp(stack), says);
+    });
+});

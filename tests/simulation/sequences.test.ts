@@ -1,0 +1,426 @@
+/**
+ * Operations that meet: in one change, after an interruption, or months apart. Each story asserts the right behaviour.
+ * A story marked `todo` has a known fault; its test fails once the fault is gone, so that the mark gets removed.
+ */
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
+import { failAt, killAt } from "../../simulator/interruption.ts";
+import { completeArchivesOf } from "../../simulator/model/archives.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import {
+  addMaster,
+  addNode,
+  editHaproxies,
+  listInInventory,
+  reinstall,
+  removeMemberOf,
+  serialPaths,
+  setPower,
+  site,
+  takeOutOfService,
+  terminate,
+} from "../../simulator/model/install.ts";
+import { isStarted, textOf } from "../../simulator/model/machine.ts";
+import { backendText, haproxyPath } from "../../simulator/model/texts.ts";
+import type { Run, Stack } from "../../simulator/stack.ts";
+import { adoptedStack, masterName, nodeName, oneLineOf, preparedOnce, quickUp } from "./support.ts";
+import { story, todoStory } from "./todo.ts";
+
+const [m0, m1, m2, m3, m4] = [masterName(0), masterName(1), masterName(2), masterName(3), masterName(4)];
+const [node0, node1] = [nodeName(0), nodeName(1)];
+const small = { acknowledge: [...smallClusterRisks] };
+
+/** The master is retired, and brought back a month later. */
+async function retireAndRestore(stack: Stack, name: string): Promise<Stack> {
+  await quickUp(stack.deleteLine(name));
+  await quickUp(stack.waitDays(30).putLine(name));
+  return stack;
+}
+
+/** The master's member leaves and joins again. */
+async function removeAndRejoin(stack: Stack, name: string): Promise<Stack> {
+  await quickUp(stack.putLine(name, { etcd: false }));
+  await quickUp(stack.putLine(name));
+  return stack;
+}
+
+/** The machine is lost, and the empty one in its place is acknowledged. */
+function loseAndAcknowledge(stack: Stack, name: string): Stack {
+  return stack.acknowledge(
+    ...stack.config.acknowledge,
+    newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(name))),
+  );
+}
+
+/** A replacement as in docs/replace.md. A week later there is a new backup. */
+async function replaceMachine(stack: Stack, name: string, acknowledgement: "removed" | "left in"): Promise<void> {
+  await quickUp(loseAndAcknowledge(stack, name));
+  if (acknowledgement === "removed") stack.config.acknowledge.pop();
+  stack.waitDays(7).nightlyBackup();
+  if (acknowledgement === "left in") await quickUp(stack);
+}
+
+const assertSuccess = ({ refusal, error }: Run): void => assert.equal(refusal + error, "");
+const flannelOn = ({ cluster }: Stack, name: string): string => textOf(cluster.machine(name), masterPaths.flanneld);
+
+describe("1. a retirement stops at the drain, and its line is put back while another master's is deleted", () => {
+  async function assertRefusedOrReversed(stack: Stack): Promise<void> {
+    if ((await stack.up()).refusal !== "") return;
+    const isCrippled = (name: string): boolean =>
+      !isStarted(stack.cluster.machine(name), "controller.yaml") || stack.cluster.node(name).unschedulable;
+    assert.deepEqual(Object.keys(stack.config.masters).filter(isCrippled), []);
+  }
+
+  todoStory("the other master is retired instead", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3), failAt("drain"));
+    await assertRefusedOrReversed(stack.putLine(m3).deleteLine(m2));
+  });
+
+  todoStory("of two masters, the blocked one is kept", async () => {
+    const stack = await adoptedStack({ masters: 5 }, small);
+    await quickUp(stack.deleteLine(m3).deleteLine(m4), failAt("drain"));
+    await assertRefusedOrReversed(stack.putLine(m3));
+  });
+
+  todoStory("each of three masters is tried in turn, and one still runs the controllers", async () => {
+    const stack = await adoptedStack({ masters: 3 }, small);
+    for (const name of [m2, m1, m0])
+      await stack
+        .putLine(m0)
+        .putLine(m1)
+        .putLine(m2)
+        .deleteLine(name)
+        .up({ stop: failAt("drain") });
+    assert.ok(stack.cluster.machines.some((machine) => isStarted(machine, "controller.yaml")));
+  });
+});
+
+describe("2. a node's line outlives its machine, and another Node gets the address", () => {
+  const successor = { name: nodeName(9), address: site.node(1).address };
+  const adopted = (): Promise<Stack> => adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
+
+  async function assertSuccessorSpared(stack: Stack): Promise<void> {
+    await stack.up();
+    assert.deepEqual((await stack.deleteLine(node1).up()).violations, []);
+    assert.equal(stack.cluster.node(successor.name).unschedulable, false);
+  }
+
+  todoStory("the cloud has deleted the node", async () => {
+    const stack = await adopted();
+    terminate(stack.cluster, stack.cluster.machine(node1));
+    addNode(stack.cluster, successor);
+    await assertSuccessorSpared(stack);
+  });
+
+  todoStory("the node was retired, and a merge brings its line back", async () => {
+    const stack = await adopted();
+    await quickUp(stack.deleteLine(node1));
+    addNode(stack.waitDays(30).cluster, successor);
+    await assertSuccessorSpared(stack.putLine(node1, { address: successor.address }, "nodes"));
+  });
+});
+
+describe("3. three masters are replaced, one a week", () => {
+  for (const acknowledgement of ["removed", "left in"] as const)
+    todoStory(`the third is planned like the others, with each acknowledgement ${acknowledgement}`, async () => {
+      const stack = await adoptedStack({ masters: 3 });
+      for (const name of [m2, m1]) await replaceMachine(stack, name, acknowledgement);
+      const run = await loseAndAcknowledge(stack, m0).up();
+      assertSuccess(run);
+      assert.ok(run.actions.includes("remove-lost-member master-0"));
+    });
+});
+
+describe("4. months after a return or a rejoin, a manual change is not undone", () => {
+  const stopEtcd = (cluster: Cluster): void => cluster.setManifest(cluster.machine(m3), "etcd.yaml", "disabled");
+  const changes: Record<string, readonly [before: typeof retireAndRestore, change: (stack: Stack) => unknown]> = {
+    "the master is taken out of service": [
+      retireAndRestore,
+      ({ cluster }) => takeOutOfService(cluster, cluster.machine(m3)),
+    ],
+    "the master is disabled in haproxy": [
+      retireAndRestore,
+      ({ cluster }) => cluster.balancers[1]?.haproxy?.maintenance.push(site.master(3).address),
+    ],
+    "its Node is registered again, and cordoned": [
+      retireAndRestore,
+      ({ cluster }) => {
+        cluster.deleteNode(m3);
+        cluster.startService(cluster.machine(m3), "origin-node");
+        cluster.node(m3).unschedulable = true;
+      },
+    ],
+    "the member is removed": [
+      removeAndRejoin,
+      ({ cluster }) => {
+        stopEtcd(cluster);
+        removeMemberOf(cluster, cluster.machine(m3));
+      },
+    ],
+    "the member is stopped, with member-down": [
+      removeAndRejoin,
+      (stack) => stopEtcd(stack.acknowledge(`member-down:${m3}`).cluster),
+    ],
+  };
+  for (const [what, [before, change]] of Object.entries(changes)) {
+    const assertLeftAlone = async (hasIdleRun: boolean): Promise<void> => {
+      const stack = await preparedOnce(before.name, async () => before(await adoptedStack(), m3));
+      if (hasIdleRun) await quickUp(stack);
+      change(stack.waitDays(90));
+      assert.deepEqual((await stack.up({ skipPreview: true })).actions, []);
+    };
+    story(`${what}, after an idle up`, () => assertLeftAlone(true));
+    todoStory(`${what}, with no up since`, () => assertLeftAlone(false));
+  }
+});
+
+describe("5. a refusal's advice leads out", () => {
+  todoStory("a restored master is later reinstalled by openshift-ansible", async () => {
+    const stack = await retireAndRestore(await adoptedStack(), m3);
+    addMaster(stack.waitDays(90).cluster, site.master(3));
+    assertSuccess(await stack.acknowledge(`machine-changed:${m3}`, `member-changed:${m3}`).up());
+  });
+
+  todoStory("a master whose member rejoined later loses its machine", async () => {
+    const stack = await removeAndRejoin(await adoptedStack({ masters: 3 }, small), m2);
+    assertSuccess(await loseAndAcknowledge(stack.waitDays(90).nightlyBackup().acknowledge(), m2).up());
+  });
+
+  todoStory("`etcd: false`, a new machine, and then an old state", async () => {
+    const stack = await adoptedStack();
+    const { state } = stack;
+    await quickUp(stack.putLine(m2, { etcd: false }));
+    await quickUp(loseAndAcknowledge(stack.nightlyBackup(), m2));
+    if ((await stack.restoreState(state).up()).refusal === "") return;
+    assert.doesNotMatch(oneLineOf((await stack.putLine(m2).up()).refusal), /`etcd: false` into its line/);
+  });
+
+  todoStory("the state is lost together with a master's machine", async () => {
+    const run = await loseAndAcknowledge(await adoptedStack(), m0)
+      .restoreState()
+      .up();
+    if (!run.succeeded) assert.match(oneLineOf(run.refusal), /host-gone|empty machine/);
+  });
+});
+
+describe("6. the master that took over the CAs loses its machine before the next backup", () => {
+  async function afterHandOver(): Promise<Stack> {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m0));
+    return stack.waitDays(0.3);
+  }
+  const hasEtcdCa = ({ cluster }: Stack): boolean =>
+    cluster.voters.some(({ pki }) => pki.authority.some(({ path }) => path === serialPaths.etcd));
+
+  todoStory("it is replaced: etcd's CA is kept, or its loss is reported", async () => {
+    const stack = await afterHandOver();
+    const { refusal, plan } = await loseAndAcknowledge(stack, m1).up();
+    if (!hasEtcdCa(stack)) assert.match(oneLineOf(refusal + plan), /etcd's CA|authority of etcd|etcd's authority/);
+  });
+
+  todoStory("it is retired as dead: etcd's CA is kept, or the refusal names the master that still has it", async () => {
+    const stack = await afterHandOver();
+    setPower(stack.cluster, stack.cluster.machine(m1), false);
+    const { refusal } = await stack
+      .deleteLine(m1)
+      .acknowledge(...smallClusterRisks, `host-gone:${m1}`)
+      .up();
+    if (!hasEtcdCa(stack)) assert.match(refusal, /master-0/);
+  });
+});
+
+describe("7. a replacement's acknowledgement that is left in the file has no effect", () => {
+  todoStory("a master with an outdated CA is still refused", async () => {
+    const stack = await adoptedStack({ masters: 3 }, small);
+    for (const name of [m0, m1]) await replaceMachine(stack, name, "left in");
+    await quickUp(stack.deleteLine(m2));
+    const renewed = ["ab".repeat(32)];
+    for (const machine of stack.waitDays(60).cluster.servingMasters) {
+      const { trust, authority } = machine.pki;
+      const places = authority.map((place) =>
+        place.path === serialPaths.openshift ? { ...place, certificate: renewed } : place,
+      );
+      machine.pki = { ...machine.pki, trust: { ...trust, openshift: renewed }, authority: places };
+    }
+    assert.deepEqual((await stack.putLine(m2).up()).actions, []);
+  });
+
+  todoStory("a node that was left behind is still updated later", async () => {
+    const stack = await adoptedStack();
+    await replaceMachine(stack, m1, "left in");
+    const node = stack.cluster.machine(node0);
+    node.ssh = false;
+    await quickUp(stack.deleteLine(m3));
+    node.ssh = true;
+    await stack.up();
+    await stack.acknowledge().up();
+    assert.ok(!flannelOn(stack, node0).includes(m3));
+  });
+
+  todoStory("another master's return still ends, so that a node can be retired", async () => {
+    const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
+    await replaceMachine(stack, m0, "left in");
+    await quickUp(await retireAndRestore(stack, m3));
+    assertSuccess(await stack.deleteLine(node1).up());
+  });
+});
+
+describe("9. a master that comes back with `etcd: false` gets no member", () => {
+  const assertNoJoin = async (stack: Stack): Promise<void> =>
+    assert.ok(!(await stack.putLine(m3, { etcd: false }).up()).actions.includes("join-member master-3"));
+
+  todoStory("its member does not start, and the error's advice is taken", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3));
+    stack.cluster.machine(m3).etcdFault = "crashes";
+    await stack.putLine(m3).up();
+    await assertNoJoin(stack);
+  });
+
+  todoStory("it gets a new machine in the same change", async () =>
+    assertNoJoin(loseAndAcknowledge(await adoptedStack(), m3)),
+  );
+});
+
+describe("10. a dead node's address belongs to a router of another cluster", () => {
+  todoStory("deleting the node's line leaves that router in haproxy and in the inventory", async () => {
+    const stack = await adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
+    const { cluster } = stack;
+    terminate(cluster, cluster.machine(node1));
+    const routers = ["192.168.55.90", site.node(1).address].map((address, n) =>
+      cluster.addMachine(`staging-${n}.example.com`, address),
+    );
+    for (const router of routers) {
+      router.otherPorts = [443];
+      listInInventory(cluster, "staging", `${router.name} ansible_host=${router.address}`);
+    }
+    editHaproxies(cluster, (text) => text + backendText("staging-https", routers, 443));
+    assert.deepEqual((await stack.waitDays(30).deleteLine(node1).up()).violations, []);
+    assert.ok(cluster.balancers.every((balancer) => textOf(balancer, haproxyPath).includes("staging-1")));
+  });
+});
+
+describe("12. a master loses its machine during another master's retirement", () => {
+  todoStory("one order of the two operations works, or the refusal names the way out", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3), failAt("restart-master"));
+    loseAndAcknowledge(stack, m2);
+    const [both, ...ordered] = [
+      await stack.copy().up(),
+      await stack.copy().acknowledge().up(),
+      await stack.copy().putLine(m3).up(),
+    ];
+    if (![both, ...ordered].some(({ succeeded }) => succeeded))
+      assert.match(oneLineOf(both.refusal), /host-gone:master-2|retire master-2|delete (?:the|its) line of master-2/);
+  });
+});
+
+describe("13. a return is given up, with `credentials: destroy` and `backup.keep: 1`", () => {
+  todoStory("the only archive with the master's credentials is kept", async () => {
+    const stack = await adoptedStack();
+    stack.configure({ credentials: "destroy", backup: { ...stack.config.backup, keep: 1 } });
+    await quickUp(stack.deleteLine(m3));
+    await quickUp(stack.putLine(m3), failAt("restore-credentials"));
+    await stack.deleteLine(m3).up();
+    assert.notDeepEqual(completeArchivesOf(stack.cluster, m3), []);
+  });
+});
+
+describe("14. one `up` is enough, and its plan is true", () => {
+  const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true, ...small });
+
+  const afterRetirement = (): Promise<Stack> =>
+    preparedOnce("after a retirement", async () => {
+      const stack = await adopted();
+      await quickUp(stack.deleteLine(m3));
+      return stack;
+    });
+
+  todoStory("a return, and the line of a node whose Node is gone", async () => {
+    const stack = await afterRetirement();
+    terminate(stack.cluster, stack.cluster.machine(node1));
+    const { error, plan } = await stack.deleteLine(node1).putLine(m3).up();
+    assert.equal(error, "");
+    assert.doesNotMatch(plan, /masters and etcd as before/);
+  });
+
+  todoStory("a return and an adoption, without haproxy", async () => {
+    const stack = await afterRetirement();
+    const forgotten = Object.keys(stack.config.loadBalancers).map((name) => `balancer-forgotten:${name}`);
+    stack.configure({ loadBalancers: {} }).acknowledge(...smallClusterRisks, ...forgotten);
+    addMaster(stack.cluster, site.master(4));
+    if ((await stack.putLine(m4).putLine(m3).up()).succeeded) assert.deepEqual((await stack.up()).actions, []);
+  });
+
+  todoStory("a master that comes back with `etcd: false` is not put into [etcd]", async () => {
+    const stack = await afterRetirement();
+    await stack.putLine(m3, { etcd: false }).up();
+    assert.ok(!stack.cluster.inventoryGroup("etcd").includes(m3));
+  });
+
+  todoStory(
+    "a master that was retired with `etcd: false` and comes back with a member is put into [etcd]",
+    async () => {
+      const stack = await adopted();
+      await quickUp(stack.putLine(m3, { etcd: false }));
+      await quickUp(stack.deleteLine(m3));
+      await stack.putLine(m3).up();
+      const { plan } = await stack.up();
+      if (!stack.cluster.inventoryGroup("etcd").includes(m3)) assert.match(plan, /\[etcd\]/);
+    },
+  );
+
+  async function replacementGivenUp(): Promise<{ stack: Stack; run: Run }> {
+    const stack = await adopted();
+    await quickUp(loseAndAcknowledge(stack, m3), failAt("restore-node"));
+    return { stack, run: await stack.deleteLine(m3).up() };
+  }
+
+  todoStory("a replacement is given up: the retirement's plan has no step of the return", async () => {
+    assert.doesNotMatch(oneLineOf((await replacementGivenUp()).run.plan), /go on .*(?:wait until the Node|master-3)/);
+  });
+
+  todoStory("a replacement is given up: the master can be brought back in one run", async () => {
+    assertSuccess(await (await replacementGivenUp()).stack.putLine(m3).up());
+  });
+});
+
+describe("15. the first master that a stack adopts gets into every node's flannel", () => {
+  async function scaledUp(): Promise<Stack> {
+    const stack = await adoptedStack({ masters: 3 });
+    return stack.putLine(addMaster(stack.cluster, site.master(3)).name);
+  }
+
+  todoStory("a node did not answer", async () => {
+    const stack = await scaledUp();
+    const node = stack.cluster.machine(node0);
+    node.ssh = false;
+    await quickUp(stack);
+    node.ssh = true;
+    await stack.up();
+    assert.ok(flannelOn(stack, node0).includes(m3));
+  });
+
+  todoStory("the run was killed before the nodes", async () => {
+    const stack = await scaledUp();
+    await quickUp(
+      stack,
+      killAt(({ host }) => host === node0),
+    );
+    await stack.up();
+    assert.ok(flannelOn(stack, node0).includes(m3));
+  });
+});
+
+describe("the backups are lost after a retirement", () => {
+  todoStory("one `up` takes new ones, and the next has nothing to do", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3));
+    stack.cluster.archives = [];
+    await quickUp(stack);
+    assert.deepEqual((await stack.up()).updated, []);
+  });
+});

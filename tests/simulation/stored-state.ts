@@ -1,0 +1,45 @@
+/** Opens a state that Pulumi wrote on the lab, on the simulated cluster. */
+import { resourceLabel } from "../../providers/lifecycle/change-from-inputs.ts";
+import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
+import type { StackState } from "../../simulator/engine.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import type { RecordedIdentity } from "../states/recording.ts";
+
+export interface CheckpointResource {
+  readonly urn: string;
+  readonly inputs?: Inputs;
+  readonly outputs?: Inputs;
+}
+
+/** Our resources among those of a checkpoint. */
+export const resourcesIn = (stored: readonly CheckpointResource[]): StackState["resources"] =>
+  Object.fromEntries(
+    stored.flatMap(({ urn, inputs = {}, outputs = {} }) => {
+      const [, type, name] = /dynamic\/openshift:(\w+)::(.+)$/.exec(urn) ?? [];
+      if (type === undefined) return [];
+      return [
+        [resourceLabel({ type }, type === "LoadBalancerPool" ? { loadBalancer: name } : {}), { inputs, outputs }],
+      ];
+    }),
+  );
+
+/** Gives machines, members and Nodes the ids that they had on the lab. */
+export function assumeIdentities(
+  cluster: Cluster,
+  identities: Readonly<Record<string, Partial<RecordedIdentity>>>,
+): void {
+  for (const [name, { machine: id, member, node: created }] of Object.entries(identities)) {
+    const [machine, node] = [cluster.findMachine(name), cluster.findNode(name)];
+    if (machine === undefined || id === undefined) continue;
+    if (node?.machine === machine.id) Object.assign(node, { machine: id }, created === undefined ? {} : { created });
+    cluster.archives = cluster.archives.map((archive) =>
+      archive.machineId === machine.id ? { ...archive, machineId: id } : archive,
+    );
+    machine.id = id;
+    const old = cluster.memberOn(machine);
+    if (old === undefined || member === undefined) continue;
+    cluster.members = cluster.members.map((listed) => (listed === old ? { ...old, id: member } : listed));
+    if (cluster.leader === old.id) cluster.leader = member;
+    cluster.bootstrap(machine, member);
+  }
+}

@@ -1,0 +1,86 @@
+/** What the stories on the simulated cluster share. */
+import assert from "node:assert/strict";
+import type { Step } from "../../providers/change/step.ts";
+import type { StackConfig } from "../../simulator/config.ts";
+import { type Stop, killAt } from "../../simulator/interruption.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import { type ClusterShape, site } from "../../simulator/model/install.ts";
+import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
+import { type Run, Stack } from "../../simulator/stack.ts";
+import { sampleOf } from "../samples.ts";
+
+export const masterName = (n: number): string => site.master(n).name;
+export const nodeName = (n: number): string => site.node(n).name;
+export const etcdName = (n: number): string => site.etcd(n).name;
+
+const preparedStacks = new Map<string, Promise<Stack>>();
+
+/** A copy of a stack that many tests start from. @param key names it in this process */
+export async function preparedOnce(key: string, prepare: () => Promise<Stack>): Promise<Stack> {
+  const stack = preparedStacks.get(key) ?? prepare();
+  preparedStacks.set(key, stack);
+  return (await stack).copy();
+}
+
+export const adoptedStack = (shape: ClusterShape = {}, config: Partial<StackConfig> = {}): Promise<Stack> =>
+  preparedOnce(JSON.stringify([shape, config]), () => Stack.adopt(shape, config));
+
+/** A successful `up` without a preview, which halves its cost. */
+export const quickUp = (stack: Stack, stop?: Stop): Promise<Run> => stack.mustUp({ skipPreview: true, stop });
+
+export const oneLineOf = (text: string): string => text.replace(/\s+/g, " ");
+
+/** @returns the refusal on one line, after checking that nothing was done */
+export async function refusalOfUp(stack: Stack): Promise<string> {
+  const { refusal, steps } = await stack.up({ skipPreview: true });
+  assert.deepEqual(steps, []);
+  assert.notEqual(refusal, "");
+  return oneLineOf(refusal);
+}
+
+export async function assertNoUpdate(stack: Stack): Promise<void> {
+  assert.deepEqual((await quickUp(stack)).updated, []);
+}
+
+/** An `up` may take backups, but changes nothing in the cluster. */
+export async function assertNoAction(stack: Stack): Promise<Run> {
+  const run = await quickUp(stack);
+  assert.deepEqual(run.actions, []);
+  return run;
+}
+
+/** The kinds of the steps, without prunes, and without repetitions in a row. */
+export const kindsInOrder = (steps: readonly Step[]): string[] =>
+  steps
+    .map((step) => step.do)
+    .filter((kind) => kind !== "prune")
+    .filter((kind, at, all) => kind !== all[at - 1]);
+
+export const startedOn = (machine: Machine): string[] => components.filter((name) => isStarted(machine, name)).sort();
+
+/** Every text of the site by `host:path`, and the inventory. @param except a host, or one file as `host:path` */
+export function textsOfSite({ machines, inventory }: Cluster, ...except: readonly string[]): Record<string, string> {
+  const files = machines
+    .filter(({ name }) => !except.includes(name))
+    .flatMap(({ name, files: all }) =>
+      Object.entries(all).map(([path, { text }]) => [`${name}:${path}`, text] as const),
+    );
+  return { ...Object.fromEntries(files.filter(([key]) => !except.includes(key))), inventory: inventory.text };
+}
+
+/**
+ * Kills the stack's next `up` before each of its steps in turn, on a copy.
+ * @param then continues from there, with the killed run and one that was not killed
+ */
+export async function afterEachKill(
+  start: Stack,
+  then: (stack: Stack, killed: Run, whole: Run) => Promise<void>,
+): Promise<void> {
+  const whole = await quickUp(start.copy());
+  for (const at of sampleOf([...whole.steps.keys()])) {
+    const stack = start.copy();
+    await then(stack, await quickUp(stack, killAt(at)), whole).catch((cause: unknown) => {
+      throw new Error(`after a kill before step ${at}, ${whole.steps[at]?.do ?? ""}`, { cause });
+    });
+  }
+}

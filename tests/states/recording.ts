@@ -1,0 +1,64 @@
+/** What a release left behind on the lab after an operation: the format of `tests/fixtures/states/<commit>.json.br`. */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
+
+/**
+ * Each story starts with a new cluster of so many masters, with the lab's twelve nodes or without, and runs its operations in order. Each operation is killed
+ * after a step, `Resource:step`.
+ */
+export const operationStories = [
+  { masters: 4, operations: { retire: "EtcdMembership:remove-member", restore: "MasterReturn:join-member" } },
+  {
+    masters: 4,
+    operations: { "member-out": "EtcdMembership:remove-member", "member-in": "EtcdMembership:join-member" },
+  },
+  { masters: 3, operations: { replace: "MasterReturn:join-member" } },
+  { masters: 3, operations: { adopt: "LoadBalancerPool:balance" } },
+  { masters: 3, withWorkers: true, operations: { "retire-node": "NodeDrain:drain-node" } },
+] as const;
+
+export type OperationStory = (typeof operationStories)[number];
+
+type KeysOfEach<T> = T extends unknown ? keyof T : never;
+export type RecordedOperation = KeysOfEach<OperationStory["operations"]>;
+
+export const operationsOf = ({ operations }: OperationStory): [RecordedOperation, killedAfter: string][] =>
+  Object.entries(operations) as [RecordedOperation, string][];
+
+/** `killed`: pulumi was killed half-way. `finished`: the next `up` completed it, and no `up` ran afterwards. */
+export type RecordingName = `${RecordedOperation} ${"killed" | "finished"}`;
+
+export interface RecordedIdentity {
+  readonly machine: string;
+  readonly member?: string | undefined;
+  /** When its Node was created, in seconds since the epoch. */
+  readonly node?: number | undefined;
+}
+
+export interface Recording {
+  /** Pulumi's checkpoint file. */
+  readonly state: string;
+  /** The stack's configuration file. */
+  readonly config: string;
+  /** `transcript.jsonl`, from the stack's first `up` on. */
+  readonly transcript: string;
+  readonly inventory: string;
+  /** Who the masters and nodes were at that moment, by name. */
+  readonly identities: Readonly<Record<string, RecordedIdentity>>;
+}
+
+export type ReleaseRecordings = Partial<Record<RecordingName, Recording>>;
+
+/** Stands for the lab's work folder in every recorded text. */
+export const recordedFolder = "/home/admin/openshift-masters/.lab";
+
+const fileOf = (commit: string): string => join(import.meta.dirname, `../fixtures/states/${commit}.json.br`);
+
+export const readRecordings = (commit: string): ReleaseRecordings =>
+  existsSync(fileOf(commit))
+    ? (JSON.parse(brotliDecompressSync(readFileSync(fileOf(commit))).toString()) as ReleaseRecordings)
+    : {};
+
+export const writeRecordings = (commit: string, recordings: ReleaseRecordings): void =>
+  writeFileSync(fileOf(commit), brotliCompressSync(JSON.stringify(recordings)));

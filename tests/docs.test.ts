@@ -17,7 +17,15 @@ const documentsRoot = join(import.meta.dirname, "..");
 const read = (path: string): string => readFileSync(join(documentsRoot, path), "utf8");
 /** What administrators read. */
 const manualPages = ["README.md", ...globSync("docs/*.md", { cwd: documentsRoot }).sort()];
-const pages = [...manualPages, "SECURITY.md", "CONTRIBUTING.md", "CHANGELOG.md", "examples/README.md", "lab/README.md"];
+const pages = [
+  ...manualPages,
+  "SECURITY.md",
+  "CONTRIBUTING.md",
+  "CHANGELOG.md",
+  "examples/README.md",
+  "lab/README.md",
+  "simulator/README.md",
+];
 
 /** Without blocks of code. */
 const proseOf = (page: string): string => page.replace(/^(`{3,})[^]*?^\1$/gm, "");

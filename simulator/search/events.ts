@@ -211,8 +211,11 @@ export const storyEvents = {
     2,
     aboutHost(
       machinesWhere(() => true),
-      ({ stack }, name) =>
-        (stack.cluster.machine(name).ssh = !stack.cluster.machine(name).ssh) ? "works" : "is closed",
+      ({ stack }, name) => {
+        const machine = stack.cluster.machine(name);
+        machine.ssh = !machine.ssh;
+        return machine.ssh ? "works" : "is closed";
+      },
     ),
   ],
   "take a master out of service manually": [

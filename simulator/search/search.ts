@@ -4,7 +4,7 @@ import { resourceChain } from "../../providers/chain.ts";
 import type { Stop } from "../interruption.ts";
 import { type Violation, classOf } from "../invariants/violation.ts";
 import { type EventName, storyEvents } from "./events.ts";
-import { type Story, type StoryEvent, playStory, storyShapes } from "./story.ts";
+import { type Story, type StoryEvent, type StoryRound, playStory, storyShapes } from "./story.ts";
 
 const eventAmong = (names: readonly EventName[]): fc.Arbitrary<StoryEvent> =>
   fc.record({
@@ -91,33 +91,35 @@ export async function searchStories(
   return result;
 }
 
-/** The story without one round, one event, or one interruption. */
-function* simplerThan({ shape, rounds }: Story): Generator<Story> {
-  for (const [at, round] of [...rounds.entries()].reverse()) {
-    const simpler = [
-      [],
-      ...(round.events.length > 1
-        ? round.events.map((_event, n) => [{ ...round, events: round.events.toSpliced(n, 1) }])
-        : []),
-      ...((round.stop ?? round.targets) ? [[{ ...round, stop: undefined, targets: undefined }]] : []),
-    ];
-    for (const replacement of simpler) yield { shape, rounds: rounds.toSpliced(at, 1, ...replacement) };
-  }
-}
+/** What can take a round's place: nothing, the round without one of its events, or the round without its interruption. */
+const simplerThan = (round: StoryRound): StoryRound[][] => [
+  [],
+  ...(round.events.length > 1
+    ? round.events.map((_event, at) => [{ ...round, events: round.events.toSpliced(at, 1) }])
+    : []),
+  ...((round.stop ?? round.targets) ? [[{ ...round, stop: undefined, targets: undefined }]] : []),
+];
 
 /** Shrinks the story of a seed for as long as it has a violation of that class. @returns its lines */
 async function shortestStory(seed: number, violationClass: string): Promise<readonly string[]> {
-  let story = storyOfSeed(seed);
-  let { lines } = await playStory(story);
-  for (let isShorter = true; isShorter;) {
-    isShorter = false;
-    for (const candidate of simplerThan(story)) {
-      const result = await playStory(candidate);
-      isShorter = result.violation !== undefined && classOf(result.violation) === violationClass;
-      if (!isShorter) continue;
-      [story, lines] = [candidate, result.lines];
-      break;
-    }
+  const { shape, rounds: all } = storyOfSeed(seed);
+  let [rounds, lines] = [all, [] as readonly string[]];
+  const tryInstead = async (candidate: readonly StoryRound[]): Promise<boolean> => {
+    const result = await playStory({ shape, rounds: candidate });
+    if (result.violation === undefined || classOf(result.violation) !== violationClass) return false;
+    [rounds, lines] = [candidate.slice(0, result.rounds), result.lines];
+    return true;
+  };
+  const simplify = async (at: number): Promise<boolean> => {
+    const round = rounds[at];
+    for (const simpler of round === undefined ? [] : simplerThan(round))
+      if (await tryInstead(rounds.toSpliced(at, 1, ...simpler))) return true;
+    return false;
+  };
+  // a simpler late round may make an early one unnecessary, so passes repeat until nothing changes
+  for (let hasChanged = await tryInstead(all); hasChanged;) {
+    hasChanged = false;
+    for (let at = 0; at < rounds.length; at += 1) while (await simplify(at)) hasChanged = true;
   }
   return lines;
 }

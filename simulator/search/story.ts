@@ -42,6 +42,8 @@ export interface StoryResult {
   /** The first one. The story ends there, since whatever follows may be its consequence. */
   readonly violation: Violation | undefined;
   readonly runs: number;
+  /** How many of its rounds were played. */
+  readonly rounds: number;
 }
 
 const startingStacks = new Map<string, Stack>();
@@ -141,8 +143,17 @@ class Player {
 
 export async function playStory({ shape, rounds }: Story): Promise<StoryResult> {
   const player = new Player(await startingStack(shape));
-  for (const round of rounds) if (!(await player.play(round))) break;
+  let played = 0;
+  for (const round of rounds) {
+    played += 1;
+    if (!(await player.play(round))) break;
+  }
   const { lines, violations, runs } = player;
   const verdicts = violations.map((violation) => `=> ${describeViolation(violation)}`);
-  return { lines: [`a cluster of ${shape}`, ...lines, ...verdicts.slice(0, 4)], violation: violations[0], runs };
+  return {
+    lines: [`a cluster of ${shape}`, ...lines, ...verdicts.slice(0, 4)],
+    violation: violations[0],
+    runs,
+    rounds: played,
+  };
 }

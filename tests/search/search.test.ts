@@ -37,22 +37,22 @@ describe("still finds", () => {
 /** The search's own reports of two faults: it has shrunk random stories to these. */
 const shortestStories = [
   {
+    seed: 1097,
+    name: "2: somebody else's host loses its scheduling",
+    events: [
+      "delete a node's line: node-0",
+      "add a node: node-2 at 192.168.55.31, not declared",
+      "put a node's line back: node-0",
+      "delete a node's line: node-0",
+    ],
+  },
+  {
     seed: 276,
     name: "5: a declared master is left without its controllers",
     events: [
       "delete a master's line: master-2",
       "put a master's line back: master-2",
       "delete a master's line: master-0",
-    ],
-  },
-  {
-    seed: 1097,
-    name: "2: somebody else's host loses its scheduling",
-    events: [
-      "delete a node's line: node-0",
-      "put a node's line back: node-0",
-      "add a node: node-2 at 192.168.55.31, not declared",
-      "delete a node's line: node-0",
     ],
   },
 ];

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, it } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
-import { flannelNetwork } from "../../providers/flannel-network/resource.ts";
 import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
+import { masterBackup } from "../../providers/master-backup/resource.ts";
 import { masterReturn } from "../../providers/master-return/resource.ts";
 import { nodeDrain } from "../../providers/node-drain/resource.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
@@ -98,10 +98,9 @@ it("5: a return forgets the controllers", async (t) => {
   assert.equal(await violationIn(retirementAndReturn), "5: a declared master is left without its controllers");
 });
 
-it("5: a retirement leaves the restarts of flannel to the next run", async (t) => {
-  const isRetiring = ({ leaving = {} }: Inputs): boolean => Object.keys(leaving as object).length > 0;
-  breakPlan(t, flannelNetwork, (steps, inputs) => steps.filter((step) => step.do === "edit" || !isRetiring(inputs)));
-  assert.equal(await violationIn(retirement), "5: a second up has changes to make");
+it("5: every refresh takes the backups for lost", async (t) => {
+  t.mock.method(masterBackup, "lost", () => Promise.resolve(["an archive is gone"]));
+  assert.equal(await violationIn(retirement), "5: a second up has backups or reports to make");
 });
 
 it("6: two refusals send the administrator back and forth", async (t) => {

@@ -1,4 +1,4 @@
-/** The product's pages, with what they are told and what they print kept for a story to inspect. */
+/** Captures a run's plans, refusals, notes and printed pages, so that a story can inspect them. */
 import type { Judgement } from "../providers/change/judgement.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { RunLog } from "../providers/lifecycle/engine-log.ts";

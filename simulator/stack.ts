@@ -184,7 +184,7 @@ export class Stack {
     };
   }
 
-  /** An `up` that has to end as it is told to, within the invariants. @throws Error otherwise */
+  /** Runs `up`. @throws Error if it is refused, fails unexpectedly, misses its `stop`, or breaks an invariant */
   async mustUp(options: UpOptions = {}): Promise<Run> {
     const run = await this.up(options);
     const error = run.stoppedAt === undefined ? run.error : "";

@@ -11,13 +11,10 @@ import {
 } from "../../providers/openshift/haproxy/switch.ts";
 import { stayingMasters } from "../../providers/openshift/host/roles.ts";
 import { balancerFactsOf, serverStatsOf } from "../model/facts.ts";
-import { type Machine, textOf } from "../model/machine.ts";
+import { reloadHaproxy } from "../model/install.ts";
+import { textOf } from "../model/machine.ts";
 import { haproxyPath } from "../model/texts.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
-
-function reload(machine: Machine): void {
-  machine.haproxy = { loaded: textOf(machine, haproxyPath), maintenance: [] };
-}
 
 /** Takes a master's API out of service on one load balancer, or puts it back. */
 function setInService(scope: StepScope, balancer: string, master: string, inService: boolean, change: Change): void {
@@ -34,7 +31,7 @@ function setInService(scope: StepScope, balancer: string, master: string, inServ
   } else {
     for (const edit of edits) scope.replaceFile(machine, edit);
     scope.checkpoint();
-    reload(machine);
+    reloadHaproxy(machine);
   }
   scope.checkpoint();
   const stats = serverStatsOf(scope.cluster, machine);
@@ -47,12 +44,12 @@ export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "re
     const before = textOf(machine, haproxyPath);
     for (const edit of edits) scope.replaceFile(machine, edit);
     scope.checkpoint();
-    reload(machine);
+    reloadHaproxy(machine);
     const stats = serverStatsOf(scope.cluster, machine);
     const down = up.filter((server) => !isServerUp(stats, server)).map(({ server }) => server);
     if (down.length === 0) return;
     scope.cluster.write(machine, haproxyPath, before);
-    reload(machine);
+    reloadHaproxy(machine);
     throw new Error(`${host}: the edit was undone, because ${down.join(", ")} is not UP`);
   },
   "put-back": (scope, { balancer, node }) => setInService(scope, balancer, node.name, true, scope.context.change),

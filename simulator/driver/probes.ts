@@ -126,15 +126,10 @@ function surveyMember(cluster: Cluster, { id, url }: Pick<SurveyedMember, "id" |
 }
 
 const clusterProbes = (cluster: Cluster): ClusterProbes => ({
-  cluster: (host, nodes, known) => {
-    const names = Object.fromEntries(nodes.map((name) => [name, nodeNameOf(name, known)]));
-    return throughApi(cluster, host, () => clusterFactsOf(cluster, names));
-  },
+  cluster: (host, nodes, known) => throughApi(cluster, host, () => clusterFactsOf(cluster, nodeNames(nodes, known))),
   budgets: (host, nodes, known) => {
     const labelled = (name: string) =>
-      new Map(
-        podsOn(cluster, nodeNames(nodes, known)[name] ?? name).map((pod) => [`${pod.namespace}/${pod.name}`, pod]),
-      );
+      new Map(podsOn(cluster, nodeNameOf(name, known)).map((pod) => [`${pod.namespace}/${pod.name}`, pod]));
     const read = () => ({ budgets: [...cluster.budgets], pods: new Map(nodes.map((name) => [name, labelled(name)])) });
     return orUnknown(throughApi(cluster, host, read));
   },

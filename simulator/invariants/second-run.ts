@@ -17,7 +17,7 @@ export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
   return [{ invariant: 5, kind, detail: (actions.length > 0 ? actions : steps.map(describeStep)).join(", ") }];
 }
 
-/** Invariant 6, after an `up` that failed without being told to: every such failure advises running `up` again. */
+/** Invariant 6, after an `up` that failed without an injected fault: every such failure advises running `up` again. */
 export async function checkRetryHelps(stack: Stack, failed: Run): Promise<Violation[]> {
   const again = await stack.copy().up({ skipPreview: true });
   const resourceOf = ({ error }: Run): string => error.split(/[ :]/, 1)[0] ?? "";

@@ -136,9 +136,13 @@ export function installNode(
   listInInventory(cluster, "nodes", machine.name);
 }
 
+export function reloadHaproxy(machine: Machine): void {
+  machine.haproxy = { loaded: textOf(machine, texts.haproxyPath), maintenance: [] };
+}
+
 export function installHaproxy(cluster: Cluster, machine: Machine, config: string): void {
   cluster.write(machine, texts.haproxyPath, config);
-  machine.haproxy = { loaded: config, maintenance: [] };
+  reloadHaproxy(machine);
   machine.otherPorts = [8443];
   listInInventory(cluster, "lb", machine.name);
 }
@@ -147,7 +151,7 @@ export function installHaproxy(cluster: Cluster, machine: Machine, config: strin
 export function editHaproxies(cluster: Cluster, change: (text: string) => string): void {
   for (const machine of cluster.balancers) {
     cluster.edit(machine, texts.haproxyPath, change);
-    machine.haproxy = { loaded: textOf(machine, texts.haproxyPath), maintenance: [] };
+    reloadHaproxy(machine);
   }
 }
 

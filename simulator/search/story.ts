@@ -7,7 +7,8 @@ import { checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
 import { type Violation, describeViolation } from "../invariants/violation.ts";
 import { type ClusterShape, site } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
-import { type Run, Stack, type UpOptions } from "../stack.ts";
+import { adoptedStack } from "../prepared-stacks.ts";
+import type { Run, Stack, UpOptions } from "../stack.ts";
 import { type EventName, type Scene, storyEvents } from "./events.ts";
 
 export const storyShapes = {
@@ -46,14 +47,8 @@ export interface StoryResult {
   readonly rounds: number;
 }
 
-const startingStacks = new Map<string, Stack>();
-
-async function startingStack(shape: Story["shape"]): Promise<Stack> {
-  const config = { retireNodes: true, acknowledge: [...smallClusterRisks] };
-  const stack = startingStacks.get(shape) ?? (await Stack.adopt({ ...storyShapes[shape], nodes: 2 }, config));
-  startingStacks.set(shape, stack);
-  return stack.copy();
-}
+const startingStack = (shape: Story["shape"]): Promise<Stack> =>
+  adoptedStack({ ...storyShapes[shape], nodes: 2 }, { retireNodes: true, acknowledge: [...smallClusterRisks] });
 
 function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }: UpOptions): string {
   const command = targets === undefined ? "up" : `up --target ${targets.join()}`;

@@ -7,16 +7,15 @@ import { type Stop, killAt } from "../../simulator/interruption.ts";
 import { addMaster, addNode, installHaproxy, setPower, site } from "../../simulator/model/install.ts";
 import type { Machine } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
+import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import { asFirstRelease } from "../../simulator/released-state.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 import { sampleOf } from "../samples.ts";
 import {
-  adoptedStack,
   assertNoAction,
   masterName,
   nodeName,
   oneLineOf,
-  preparedOnce,
   quickUp,
   refusalOfUp,
   startedOn,

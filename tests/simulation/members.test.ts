@@ -16,16 +16,15 @@ import {
 } from "../../simulator/model/install.ts";
 import { type Machine, peerUrlOf, textOf } from "../../simulator/model/machine.ts";
 import { shortName } from "../../simulator/model/texts.ts";
+import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import { withoutProperties } from "../../simulator/released-state.ts";
 import { type Run, Stack } from "../../simulator/stack.ts";
 import {
-  adoptedStack,
   afterEachKill,
   assertNoUpdate,
   etcdName,
   masterName,
   oneLineOf,
-  preparedOnce,
   quickUp,
   refusalOfUp,
   textsOfSite,

@@ -12,7 +12,8 @@ import { Interrupter } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { installCluster, removeMemberOf, setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, isStarted, peerUrlOf } from "../../simulator/model/machine.ts";
-import { adoptedStack, assertNoUpdate, masterName, quickUp } from "./support.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { assertNoUpdate, masterName, quickUp } from "./support.ts";
 
 describe("etcd", () => {
   /** The third of three masters has lost its data, and is configured to join. */

@@ -23,10 +23,10 @@ import {
 } from "../../simulator/model/install.ts";
 import { backendText, shortName } from "../../simulator/model/texts.ts";
 import { appBudget, appPod } from "../../simulator/model/workloads.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { withoutProperties } from "../../simulator/released-state.ts";
 import { type Run, Stack } from "../../simulator/stack.ts";
 import {
-  adoptedStack,
   afterEachKill,
   assertNoUpdate,
   masterName,

@@ -20,9 +20,9 @@ import {
 } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
 import { haproxyPath } from "../../simulator/model/texts.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import {
-  adoptedStack,
   afterEachKill,
   assertNoUpdate,
   masterName,

@@ -7,6 +7,7 @@ import { killAt } from "../../simulator/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
 import { authorityOf, installCluster, setPower } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
+import { preparedOnce } from "../../simulator/prepared-stacks.ts";
 import { Stack } from "../../simulator/stack.ts";
 import { sampleOf } from "../samples.ts";
 import {
@@ -15,7 +16,6 @@ import {
   assertNoUpdate,
   masterName,
   nodeName,
-  preparedOnce,
   quickUp,
   refusalOfUp,
   startedOn,

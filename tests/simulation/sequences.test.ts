@@ -24,8 +24,9 @@ import {
 } from "../../simulator/model/install.ts";
 import { isStarted, textOf } from "../../simulator/model/machine.ts";
 import { backendText, haproxyPath } from "../../simulator/model/texts.ts";
+import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
-import { adoptedStack, masterName, nodeName, oneLineOf, preparedOnce, quickUp } from "./support.ts";
+import { masterName, nodeName, oneLineOf, quickUp } from "./support.ts";
 import { story, todoStory } from "./todo.ts";
 
 const [m0, m1, m2, m3, m4] = [masterName(0), masterName(1), masterName(2), masterName(3), masterName(4)];

@@ -1,29 +1,16 @@
 /** What the stories on the simulated cluster share. */
 import assert from "node:assert/strict";
 import type { Step } from "../../providers/change/step.ts";
-import type { StackConfig } from "../../simulator/config.ts";
 import { type Stop, killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
-import { type ClusterShape, site } from "../../simulator/model/install.ts";
+import { site } from "../../simulator/model/install.ts";
 import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
-import { type Run, Stack } from "../../simulator/stack.ts";
+import type { Run, Stack } from "../../simulator/stack.ts";
 import { sampleOf } from "../samples.ts";
 
 export const masterName = (n: number): string => site.master(n).name;
 export const nodeName = (n: number): string => site.node(n).name;
 export const etcdName = (n: number): string => site.etcd(n).name;
-
-const preparedStacks = new Map<string, Promise<Stack>>();
-
-/** A copy of a stack that many tests start from. @param key names it in this process */
-export async function preparedOnce(key: string, prepare: () => Promise<Stack>): Promise<Stack> {
-  const stack = preparedStacks.get(key) ?? prepare();
-  preparedStacks.set(key, stack);
-  return (await stack).copy();
-}
-
-export const adoptedStack = (shape: ClusterShape = {}, config: Partial<StackConfig> = {}): Promise<Stack> =>
-  preparedOnce(JSON.stringify([shape, config]), () => Stack.adopt(shape, config));
 
 /** A successful `up` without a preview, which halves its cost. */
 export const quickUp = (stack: Stack, stop?: Stop): Promise<Run> => stack.mustUp({ skipPreview: true, stop });

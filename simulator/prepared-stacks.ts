@@ -1,0 +1,16 @@
+/** Stacks that many stories start from. Each is prepared once per process, and then copied. */
+import type { StackConfig } from "./config.ts";
+import type { ClusterShape } from "./model/install.ts";
+import { Stack } from "./stack.ts";
+
+const preparedStacks = new Map<string, Promise<Stack>>();
+
+/** @param key names it in this process */
+export async function preparedOnce(key: string, prepare: () => Promise<Stack>): Promise<Stack> {
+  const stack = preparedStacks.get(key) ?? prepare();
+  preparedStacks.set(key, stack);
+  return (await stack).copy();
+}
+
+export const adoptedStack = (shape: ClusterShape = {}, config: Partial<StackConfig> = {}): Promise<Stack> =>
+  preparedOnce(JSON.stringify([shape, config]), () => Stack.adopt(shape, config));

@@ -3,7 +3,7 @@ import type { StepActions } from "../change/apply-context.ts";
 import type { Judgement } from "../change/judgement.ts";
 import type { LearntFacts } from "../change/learnt.ts";
 import type { Step } from "../change/step.ts";
-import type { Change, ExtraFacts, RemovalPlan, World } from "../change/world.ts";
+import type { Change, ExtraFacts, Planner, RemovalPlan, World } from "../change/world.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import type { PartBrief } from "../pages/outline.ts";
 import type { Departures } from "../preflight/list-of-masters/departures.ts";
@@ -39,6 +39,8 @@ export interface ResourceKind {
   readonly asksForNodes?: readonly ExtraFacts[];
   /** What is still to be done; pure. */
   plan(world: World, change: Change, inputs: Inputs): Step[];
+  /** Its part in bringing a master back. MasterReturn calls it, since a return needs the opposite order. */
+  readonly planIn?: Planner;
   /** Its line on the page of a plan: all steps of its type in a few words. */
   readonly brief?: (steps: readonly Step[], world: World, change: Change) => PartBrief;
   /** How its own kinds of steps are done. Its plan may use those of others too. */

@@ -37,6 +37,12 @@ export function timeOfSet(name: string): number {
   return Date.UTC(digits(0, 4), digits(4) - 1, digits(6), digits(9), digits(11), digits(13));
 }
 
+/** A name for backups that a run takes after its set. It sorts after the set's name, and ends with the same id. */
+export function laterSetName(set: string, now: number): string {
+  const time = new Date(Math.max(now, timeOfSet(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
+  return `${time.slice(0, 8)}-${time.slice(9, 15)}${set.slice(15)}`;
+}
+
 /** Milliseconds by which the clocks of two machines that share backups may differ. */
 const clockTolerance = 3_600_000;
 

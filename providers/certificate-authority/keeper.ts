@@ -60,6 +60,8 @@ export interface Custody {
   /** Who holds it now, an archive of a host that is gone included. */
   readonly holder: Holding | undefined;
   readonly handOvers: readonly HandOver[];
+  /** The remaining host that takes it over from a leaving one, even if that is done already. */
+  readonly newHolder: string | undefined;
 }
 
 /** Hosts that stay and may hold it: etcd's is on a host of etcd. */
@@ -79,6 +81,8 @@ export const hasCertificateAndKey = ({ certificate, key }: AuthorityFacts): bool
 export const isDigest = ({ digest }: AuthorityFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
 const isUsableHolding = (holding: Holding): boolean =>
   hasCertificateAndKey(holding) && serialNumberOf(holding) !== undefined;
+const isAsNewAs = (holding: Holding, other: Holding): boolean =>
+  hasSameCertificate(holding.certificate, other.certificate) && serialOrLowest(holding) >= serialOrLowest(other);
 
 /** The change as far as it bears on an authority: a host that only leaves etcd keeps what it has of OpenShift's. */
 export const changeForAuthority = (change: Change, name: AuthorityName): Change =>
@@ -103,12 +107,17 @@ export function custodyOf(world: World, whole: Change, name: AuthorityName): Cus
   const made = isLost && held.length === 0 && name === "openshift" ? newSerial(world, change) : [];
   const holder = newest ?? made[0];
   const leaving = [...held.filter(({ host }) => host in change.leaves), ...useful, ...made].filter(isUsableHolding);
+  const handOvers = holder === undefined ? [] : neededHandOvers(change, name, { order, held, leaving, holder, isLost });
+  const changesHands =
+    holder !== undefined &&
+    (isLost || (order[0] ?? "") in change.leaves || leaving.some((holding) => isAsNewAs(holding, holder)));
   return {
     name,
     order,
     held,
     holder,
-    handOvers: holder === undefined ? [] : neededHandOvers(change, name, { order, held, leaving, holder, isLost }),
+    handOvers,
+    newHolder: changesHands ? order.find((host) => host in keepers) : undefined,
   };
 }
 export const authorityLost = "authority-lost";
@@ -201,10 +210,7 @@ function neededHandOvers(
   if (first === undefined || nobodyLeaves(change)) return [];
   const newest = (host: string) =>
     newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
-  const isAsNew = (holding: Holding | undefined) =>
-    holding !== undefined &&
-    hasSameCertificate(holding.certificate, holder.certificate) &&
-    serialOrLowest(holding) >= serialOrLowest(holder);
+  const isAsNew = (holding: Holding | undefined) => holding !== undefined && isAsNewAs(holding, holder);
   const has = (host: string) => isAsNew(newest(host));
   const to = (target: string): HandOver => ({ source: holder, target, replaces: newest(target) });
   const wasFirst = (order[0] ?? "") in change.leaves;

@@ -1,8 +1,8 @@
 /** Plans the snapshot of etcd, and the backups of its configuration. */
 import { planDrill } from "../backup-drill/plan.ts";
 import { leavingMasterFacts, stayingMasterFacts } from "../change/planner.ts";
-import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { etcdConfigBackupStep } from "../master-backup/plan.ts";
 import { type EtcdctlVia, etcdPodName } from "../openshift/etcd/command.ts";
 import { ownEndpoint } from "../openshift/etcd/manifest.ts";
 import { clientUrl } from "../openshift/etcd/shell.ts";
@@ -40,12 +40,7 @@ export const planSnapshot: Planner = (world, change) => {
     const facts = leavingMasterFacts(world, change, host);
     return facts !== undefined && (facts.files.etcdConf !== undefined || !isEtcdApart(change.stays));
   });
-  const configs = [...leaving, ...Object.keys(withRole(change.stays, "etcd"))].map((host): Step => ({
-    do: "backup",
-    what: "etcd-config",
-    host,
-    title: "back up /etc/etcd on its own",
-  }));
+  const configs = [...leaving, ...Object.keys(withRole(change.stays, "etcd"))].map(etcdConfigBackupStep);
   const { via } = best.etcd;
   const pod = etcdPodName(stayingMasterFacts(world, best.host).identity.hostname);
   const scope = `snapshot of etcd at revision ${best.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;

@@ -25,6 +25,7 @@ import { type ArrivedFile, megabytes, receiveFile } from "../archive/remote/rece
 import { storedFileSchema, successorOfLost } from "../archive/remote/stored-sets.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
 import { orDiscard, checkCounts, sealOnHost, storedBackup, parseAnswer } from "../archive/remote/verify-copy.ts";
+import { laterSetName } from "../archive/sets.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { awaitValues } from "../collections.ts";
@@ -236,14 +237,35 @@ export const backupOptions = async ({ session, change, say }: StepContext): Prom
   say,
 });
 
-/** The step of a plan. A run takes each archive once: a drill waits for the same ones, or takes them. */
-export function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
+/** A backup after a hand-over never replaces a file of the run's set, which the state and a drill have verified. */
+export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): string =>
+  step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
+
+/** For each session, the hosts that it has backed up after a hand-over. */
+const backedUpAfterHandOver = new WeakMap<object, readonly string[]>();
+
+export const isBackedUpAfterHandOver = (session: object, host: string): boolean =>
+  backedUpAfterHandOver.get(session)?.includes(host) === true;
+
+/** The step of a plan. A run takes each archive of its set once: a drill waits for the same ones, or takes them. */
+export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
+  const { session } = context;
   const { what: kind, mounted = [], leftOut = [] } = step;
   const content =
     kind === "master" ? { ...masterContent, paths: [...masterContent.paths, ...mounted] } : etcdConfigContent;
-  return context.session.once(`backup ${kind} ${step.host}`, async () =>
-    takeArchive(hostOfChange(context, step.host), { ...(await backupOptions(context)), kind, content, leftOut }),
-  );
+  const take = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
+    takeArchive(hostOfChange(context, step.host), {
+      ...(await backupOptions(context)),
+      ...name,
+      kind,
+      content,
+      leftOut,
+    });
+  if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => take());
+  const set = setOfBackup(context, step);
+  const record = await take({ date: set.slice(0, 8), run: set.slice(9) });
+  backedUpAfterHandOver.set(session, [...(backedUpAfterHandOver.get(session) ?? []), step.host]);
+  return record;
 }
 
 const archiveManifest = storedFileSchema.extend({ files: z.number() });

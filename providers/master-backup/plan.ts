@@ -17,6 +17,8 @@ declare module "../change/step.ts" {
       readonly mounted?: readonly string[];
       /** What they mount and is not saved, with the reason. */
       readonly leftOut?: readonly string[];
+      /** The host has taken over a CA since the run's set was taken. This archive gets a later name of its own. */
+      readonly afterHandOver?: true;
     };
   }
 }
@@ -28,9 +30,16 @@ export const planBackups = (world: World, change: Change): Step<"backup">[] =>
       (name) => leavingMasterFacts(world, change, name) !== undefined,
     ),
     ...stayingMasters(change),
-  ].map((host) => backupStep(host, world, change));
+  ].map((host) => masterBackupStep(host, world, change));
 
-function backupStep(host: string, world: World, change: Change): Step<"backup"> {
+export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
+  do: "backup",
+  what: "etcd-config",
+  host,
+  title: "back up /etc/etcd on its own",
+});
+
+export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {
   const facts = world.hosts[host];
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, encrypt } = change.settings.backup;

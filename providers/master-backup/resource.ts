@@ -23,7 +23,14 @@ export const masterBackup = {
     on: `${steps.filter((step) => step.do === "backup").length} masters, there and in ${change.settings.backup.archive}`,
   }),
   always: true,
-  actions: { backup: { apply: backUp, changes: "nothing" } },
+  actions: {
+    backup: {
+      apply: backUp,
+      // CertificateAuthority plans from the new holder's archives
+      changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
+      unproved: () => "a backup counts only once both copies are verified",
+    },
+  },
   remember: (records, before) => ({
     backups: {
       ...(before["backups"] as object | undefined),

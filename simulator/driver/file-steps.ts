@@ -3,7 +3,7 @@ import type { BackupKind } from "../../providers/archive/names.ts";
 import type { ClusterProof } from "../../providers/cluster-proof/plan.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { filterKeys } from "../../providers/collections.ts";
-import type { BackupRecord } from "../../providers/master-backup/apply.ts";
+import { type BackupRecord, setOfBackup } from "../../providers/master-backup/apply.ts";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { retirementRecord } from "../../providers/retirement-report/record.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
@@ -13,8 +13,8 @@ import { authorityOf } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
-function backUpHost(scope: StepScope, host: string, kind: BackupKind): BackupRecord {
-  const { archive: folder, set } = scope.context.session;
+function backUpHost(scope: StepScope, host: string, kind: BackupKind, set = scope.context.session.set): BackupRecord {
+  const folder = scope.context.session.archive;
   return backupRecordOf(takeBackup(scope.cluster, scope.connect(host), { kind, host, folder, set }));
 }
 
@@ -47,7 +47,7 @@ export const fileSteps: SimulatedSteps<
   | "prove-cluster"
   | "report"
 > = {
-  backup: (scope, { host, what }) => backUpHost(scope, host, what),
+  backup: (scope, step) => backUpHost(scope, step.host, step.what, setOfBackup(scope.context, step)),
   snapshot: (scope, { host, revision }) => {
     if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`${host}: etcd does not answer`);
     return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };

@@ -1,0 +1,76 @@
+/** Whether the archives on this machine have what a later restore needs. */
+import assert from "node:assert/strict";
+import { describe } from "node:test";
+import { failAt, killAt } from "../../simulator/interruption.ts";
+import type { Archive } from "../../simulator/model/cluster.ts";
+import { serialPaths, site } from "../../simulator/model/install.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Step } from "../../providers/change/step.ts";
+import type { Run, Stack } from "../../simulator/stack.ts";
+import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp } from "./support.ts";
+import { story, todoStory } from "./todo.ts";
+
+const [m0, m1, m3] = [masterName(0), masterName(1), masterName(3)];
+
+/** The newest first. */
+const archivesOf = ({ cluster }: Stack, host: string, kind: Archive["kind"] = "master"): Archive[] =>
+  cluster.archives
+    .filter((archive) => archive.host === host && archive.kind === kind)
+    .toSorted((a, b) => (a.set < b.set ? 1 : -1));
+const hasEtcdCa = (archive: Archive | undefined): boolean =>
+  archive?.content.pki.authority.some(({ path }) => path === serialPaths.etcd) === true;
+const isHolderBackup = (step: Step): boolean => step.do === "backup" && step.afterHandOver === true;
+const backedUpHolders = ({ steps }: Run): string[] => steps.filter(isHolderBackup).map(({ host }) => host);
+const keeping = (stack: Stack, keep: number): Stack => stack.configure({ backup: { ...stack.config.backup, keep } });
+
+describe("the new holder of the CAs is backed up after the hand-over", () => {
+  story("before the retirement goes on, and without replacing a file of the run's set", async () => {
+    const stack = await adoptedStack();
+    const run = await stack.deleteLine(m0).mustUp();
+    assert.match(oneLineOf(run.plan), /then back up master-1/);
+    assert.deepEqual(backedUpHolders(run), [m1]);
+    assert.deepEqual(kindsInOrder(run.steps).slice(0, 4), ["backup", "snapshot", "hand-over", "backup"]);
+    const [later, ofSet] = archivesOf(stack, m1);
+    assert.deepEqual([later, ofSet].map(hasEtcdCa), [true, false]);
+    assert.equal(ofSet?.set, archivesOf(stack, m0)[0]?.set);
+    await assertNoUpdate(stack);
+  });
+
+  story("an etcd host gets an archive of /etc/etcd", async () => {
+    const stack = await adoptedStack({ members: [0, 1, 2, 3].map(site.etcd) });
+    assert.deepEqual(backedUpHolders(await stack.deleteLine(etcdName(0)).mustUp()), [etcdName(1)]);
+    assert.ok(hasEtcdCa(archivesOf(stack, etcdName(1), "etcd-config")[0]));
+  });
+
+  story("nobody is backed up twice when the leaving master holds no CA", async () => {
+    assert.deepEqual(backedUpHolders(await (await adoptedStack()).deleteLine(m3).mustUp()), []);
+  });
+
+  for (const stop of [
+    killAt(isHolderBackup),
+    failAt(isHolderBackup),
+    { how: "lose-answer", at: isHolderBackup } as const,
+  ])
+    todoStory(`the next up takes it after a stop just before it (${stop.how})`, async () => {
+      const stack = await adoptedStack();
+      await quickUp(stack.deleteLine(m0), stop);
+      assert.deepEqual(backedUpHolders(await stack.mustUp()), [m1]);
+      assert.ok(hasEtcdCa(archivesOf(stack, m1)[0]));
+      await assertNoUpdate(stack);
+    });
+
+  story("it is not taken again after a kill just after it", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m0), killAt(isHolderBackup, "after"));
+    assert.deepEqual(backedUpHolders(await stack.mustUp()), []);
+  });
+
+  story("the extra archive displaces no complete set, and expires like the others", async () => {
+    const stack = keeping(await adoptedStack(), 2);
+    await quickUp(stack.deleteLine(m0));
+    const [, ofSet] = archivesOf(stack, m1);
+    assert.ok(archivesOf(stack.waitDays(1).nightlyBackup(), m1).some(({ set }) => set === ofSet?.set));
+    assert.deepEqual(archivesOf(stack.waitDays(1).nightlyBackup(), m1).map(hasEtcdCa), [true, true]);
+    await assertNoUpdate(stack);
+  });
+});

@@ -6,15 +6,25 @@ import { type ListedBackup, backupSetsOf, isCompleteSet } from "./sets.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
-    prune: object;
+    prune: {
+      /** @see RetentionPolicy.outOfService */
+      readonly outOfService?: readonly string[];
+    };
   }
 }
 
 /** MasterBackup and EtcdSnapshot run side by side and both end with this step: the later one finds the set complete. */
-export const pruneStep = ({ keep, drill }: Settings["backup"]): Step<"prune"> => ({
+export const pruneStep = (
+  { keep, drill }: Settings["backup"],
+  outOfService: readonly string[] = [],
+): Step<"prune"> => ({
   do: "prune",
   host: "this machine",
   title: `remove backups beyond the newest ${keep}, here and on the hosts, if this run's set is complete${drill ? " and has booted" : ""}`,
+  ...(outOfService.length > 0 && {
+    outOfService,
+    notes: [`no archive of ${outOfService.join(", ")} is removed: out of service, so a new one may lack keys`],
+  }),
 });
 
 export interface BackupCopy extends ListedBackup {
@@ -29,6 +39,8 @@ export interface RetentionPolicy {
   readonly now: number;
   /** Sets that stay whole, however old they are. */
   readonly spared: readonly string[];
+  /** Hosts whose archives all stay: those of this run may lack keys that older ones have. */
+  readonly outOfService?: readonly string[] | undefined;
 }
 
 /** Files that replace each other: one host's archives of one kind, or all snapshots with their v2 stores. */
@@ -47,13 +59,17 @@ export function sparedSets(copies: readonly BackupCopy[], { keep, current, now, 
  * A file expires when its series has `keep` newer verified entries, and its set is not spared.
  *
  * - A series without a file of this run loses nothing: its host is retired or down.
+ * - Nor does the series of a host that is out of service.
  * - A set that is dated in the future neither counts nor expires, since its real age is unknown.
  *
  * The caller checks that this run's set is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
   const spared = new Set(sparedSets(copies, policy));
-  return [...groupBy(copies, seriesOf).values()].flatMap((series) => {
+  const replaceable = copies.filter(
+    (copy) => seriesOf(copy) === "snapshot" || policy.outOfService?.includes(copy.host) !== true,
+  );
+  return [...groupBy(replaceable, seriesOf).values()].flatMap((series) => {
     const counted = backupSetsOf(series, policy.now).filter(
       ({ isAhead, files }) =>
         !isAhead && files.every(({ verified }) => verified) && files.some(({ kind }) => kind !== "etcd-v2"),

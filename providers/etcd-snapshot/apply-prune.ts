@@ -2,6 +2,7 @@
 import { type PruneOptions, removeExpiredBackups } from "../archive/remote/retention.ts";
 import { lastDrillsIn } from "../backup-drill/look-drills.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import type { Step } from "../change/step.ts";
 import { takingTurns } from "../remote/machine/concurrently.ts";
 import { messageOf } from "../text/refusal.ts";
 
@@ -27,7 +28,7 @@ export async function pruneBackups(order: PruneOrder): Promise<void> {
 /** Two resources may reach this step at the same time. */
 const inTurn = takingTurns(1);
 
-export function applyPrune(context: StepContext): Promise<void> {
+export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {
   const { session, change, say } = context;
   const { directory, keep, drill } = change.settings.backup;
   return inTurn(() =>
@@ -36,6 +37,7 @@ export function applyPrune(context: StepContext): Promise<void> {
       directory,
       keep,
       drill,
+      outOfService,
       current: session.set,
       now: Date.now(),
       host: (name) => hostOfChange(context, name),

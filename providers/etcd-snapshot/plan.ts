@@ -2,6 +2,7 @@
 import { planDrill } from "../backup-drill/plan.ts";
 import { leavingMasterFacts, stayingMasterFacts } from "../change/planner.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { isEmptiedMaster } from "../master-backup/in-service.ts";
 import { etcdConfigBackupStep } from "../master-backup/plan.ts";
 import { type EtcdctlVia, etcdPodName } from "../openshift/etcd/command.ts";
 import { ownEndpoint } from "../openshift/etcd/manifest.ts";
@@ -38,7 +39,8 @@ export const planSnapshot: Planner = (world, change) => {
     best.etcd.v2 || stayingMasters(change).some((host) => stayingMasterFacts(world, host).flanneld !== undefined);
   const leaving = Object.keys(withRole(change.leaves, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
-    return facts !== undefined && (facts.files.etcdConf !== undefined || !isEtcdApart(change.stays));
+    if (facts === undefined || (hasRole(change.leaves, host, "master") && isEmptiedMaster(facts))) return false;
+    return facts.files.etcdConf !== undefined || !isEtcdApart(change.stays);
   });
   const configs = [...leaving, ...Object.keys(withRole(change.stays, "etcd"))].map(etcdConfigBackupStep);
   const { via } = best.etcd;

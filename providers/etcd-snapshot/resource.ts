@@ -9,6 +9,7 @@ import { applyDrill } from "../backup-drill/apply.ts";
 import type { Step } from "../change/step.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { type BackupRecord, withLaterArchives } from "../master-backup/apply.ts";
+import { leavingOutOfService } from "../master-backup/in-service.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { applyPrune } from "./apply-prune.ts";
 import { type SnapshotRecord, applySnapshot } from "./apply.ts";
@@ -23,7 +24,10 @@ export const etcdSnapshot = {
   outputs: ["snapshot", "configs"],
   list: "masters",
   also: ["stamp", "drill"],
-  plan: (world, change) => [...planSnapshot(world, change), pruneStep(change.settings.backup)],
+  plan: (world, change) => [
+    ...planSnapshot(world, change),
+    pruneStep(change.settings.backup, leavingOutOfService(world, change)),
+  ],
   brief: (steps, _world, change) => {
     const from = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
     const booted = steps.flatMap((step) =>

@@ -1,8 +1,8 @@
-/** Which declared hosts a backup outside `up` may take: nothing has judged the configuration against the cluster. */
+/** Which hosts are in service. The archive of any other must not displace the one that has its keys. */
 import type { Change, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { type Role, withRole } from "../openshift/host/roles.ts";
+import { type Role, hasRole, withRole } from "../openshift/host/roles.ts";
 import { type MasterFacts, runsEtcd } from "../openshift/master/facts.ts";
 import { Refusal } from "../text/refusal.ts";
 
@@ -12,8 +12,20 @@ const servesAs = (role: Role, facts: MasterFacts): boolean =>
     ? facts.files.masterConfig !== undefined && facts.pods.includes("apiserver.yaml")
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
+/** The leaving hosts that answer and are out of service. They may have lost keys, so none of their archives expires. */
+export const leavingOutOfService = (world: World, { leaves }: Change): string[] =>
+  Object.keys(withRole(leaves, "master", "etcd")).filter((name) => {
+    const facts = world.hosts[name];
+    return isReachable(facts) && !servesAs(hasRole(leaves, name, "master") ? "master" : "etcd", facts);
+  });
+
+/** A master whose credentials were destroyed, or an empty machine: it could not be restored from a new archive. */
+export const isEmptiedMaster = (facts: MasterFacts): boolean =>
+  facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes("apiserver.yaml");
+
 /**
  * The change with only those masters and members that answer and are in service, and a sentence for each other one.
+ * It is for a backup outside `up`, where nothing has checked the configuration against the cluster.
  * @throws Refusal when the members are of several clusters
  */
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {

@@ -7,6 +7,7 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { destroyableCredentials } from "../retirement-report/credential-table.ts";
+import { isEmptiedMaster } from "./in-service.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -23,12 +24,13 @@ declare module "../change/step.ts" {
   }
 }
 
-/** A fresh, verified set of every master that can be reached; the leaving ones first of all. */
+/** A fresh, verified set of every master that can be reached and has its files; the leaving ones first of all. */
 export const planBackups = (world: World, change: Change): Step<"backup">[] =>
   [
-    ...Object.keys(withRole(change.leaves, "master")).filter(
-      (name) => leavingMasterFacts(world, change, name) !== undefined,
-    ),
+    ...Object.keys(withRole(change.leaves, "master")).filter((name) => {
+      const facts = leavingMasterFacts(world, change, name);
+      return facts !== undefined && !isEmptiedMaster(facts);
+    }),
     ...stayingMasters(change),
   ].map((host) => masterBackupStep(host, world, change));
 

@@ -7,6 +7,7 @@ import { lostBackups } from "../archive/remote/local-archive.ts";
 import { pruneStep } from "../archive/retention.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { backUp, type BackupRecord, withLaterArchives } from "./apply.ts";
+import { leavingOutOfService } from "./in-service.ts";
 import { planBackups } from "./plan.ts";
 
 export const masterBackup = {
@@ -17,7 +18,10 @@ export const masterBackup = {
   outputs: ["backups"],
   list: "masters",
   also: ["stamp"],
-  plan: (world, change) => [...planBackups(world, change), pruneStep(change.settings.backup)],
+  plan: (world, change) => [
+    ...planBackups(world, change),
+    pruneStep(change.settings.backup, leavingOutOfService(world, change)),
+  ],
   brief: (steps, _world, change) => ({
     what: "back up",
     on: `${steps.filter((step) => step.do === "backup").length} masters, there and in ${change.settings.backup.archive}`,

@@ -52,7 +52,8 @@ export const fileSteps: SimulatedSteps<
     if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`${host}: etcd does not answer`);
     return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };
   },
-  prune: ({ cluster, context }) => pruneArchives(cluster, context.session.set, context.change.settings.backup.keep),
+  prune: ({ cluster, context }, { outOfService }) =>
+    pruneArchives(cluster, context.session.set, context.change.settings.backup.keep, outOfService),
   drill: notSimulated,
   edit: (scope, { host, edit }) => scope.replaceFile(scope.connect(host), edit),
   "hand-over": (scope, { host, authority, from, serial, digest }) => {

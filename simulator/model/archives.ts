@@ -27,9 +27,15 @@ export function takeBackup(cluster: Cluster, machine: Machine, { kind, host, fol
   return archive;
 }
 
-export function pruneArchives(cluster: Cluster, current: string, keep: number): void {
+export function pruneArchives(cluster: Cluster, current: string, keep: number, outOfService?: readonly string[]): void {
   if (!isCompleteSet({ files: cluster.archives.filter(({ set }) => set === current) })) return;
-  const expired = expiredBackups(cluster.archives, { keep, current, now: cluster.now * 1000, spared: [] });
+  const expired = expiredBackups(cluster.archives, {
+    keep,
+    current,
+    now: cluster.now * 1000,
+    spared: [],
+    outOfService,
+  });
   cluster.archives = cluster.archives.filter((archive) => !expired.includes(archive));
 }
 

@@ -1,6 +1,7 @@
 /** Whether the archives on this machine have what a later restore needs. */
 import assert from "node:assert/strict";
 import { describe } from "node:test";
+import { changesCluster } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import type { Archive } from "../../simulator/model/cluster.ts";
 import { serialPaths, site } from "../../simulator/model/install.ts";
@@ -72,5 +73,31 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     assert.ok(archivesOf(stack.waitDays(1).nightlyBackup(), m1).some(({ set }) => set === ofSet?.set));
     assert.deepEqual(archivesOf(stack.waitDays(1).nightlyBackup(), m1).map(hasEtcdCa), [true, true]);
     await assertNoUpdate(stack);
+  });
+});
+
+describe("a return is given up, with `backup.keep: 1`", () => {
+  async function returnBegun(credentials: "keep" | "destroy"): Promise<Stack> {
+    const stack = keeping(await adoptedStack(), 1).configure({ credentials });
+    await quickUp(stack.deleteLine(m3));
+    await quickUp(stack.putLine(m3), failAt(changesCluster));
+    return stack;
+  }
+  const pathsOf = ({ cluster }: Stack): string[] =>
+    cluster.archives.flatMap(({ kind, host, archive }) => (host === m3 && kind !== "etcd-snapshot" ? archive : []));
+
+  story("a master without its credentials is not backed up, and can still be restored", async () => {
+    const stack = await returnBegun("destroy");
+    const before = pathsOf(stack);
+    await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(pathsOf(stack), before);
+    await stack.putLine(m3).mustUp();
+  });
+
+  story("a master that is out of service and has files is backed up, and keeps its older archives", async () => {
+    const stack = await returnBegun("keep");
+    const before = pathsOf(stack);
+    await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(pathsOf(stack).slice(2), before);
   });
 });

@@ -3,17 +3,27 @@
  * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered and no later one
  * stands for it; delete forgets. With `backup.drill` the set is booted too. Nothing behind it runs when any check fails.
  */
+import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/lost-records.ts";
 import { lostBackups } from "../archive/remote/local-archive.ts";
 import { pruneStep } from "../archive/retention.ts";
 import { applyDrill } from "../backup-drill/apply.ts";
+import { membersInInputs } from "../change/member-inputs.ts";
 import type { Step } from "../change/step.ts";
-import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { type BackupRecord, withLaterArchives } from "../master-backup/apply.ts";
+import type { LocalProbes } from "../lifecycle/probes.ts";
+import type { Outputs, ResourceKind } from "../lifecycle/resource-definition.ts";
+import { withLaterArchives } from "../master-backup/apply.ts";
 import { leavingOutOfService } from "../master-backup/in-service.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { applyPrune } from "./apply-prune.ts";
 import { type SnapshotRecord, applySnapshot } from "./apply.ts";
 import { planSnapshot } from "./plan.ts";
+
+const remedy = "`up` takes a fresh snapshot";
+
+function findLostConfigs(outputs: Outputs, probes: LocalProbes) {
+  const left = { ...(outputs["retired"] as object | undefined), ...membersInInputs(outputs).out };
+  return findLostArchives(archiveRecordsIn(outputs["configs"]), left, remedy, probes);
+}
 
 export const etcdSnapshot = {
   type: "EtcdSnapshot",
@@ -47,21 +57,27 @@ export const etcdSnapshot = {
   remember: (records, before) => ({
     snapshot: snapshotAmong(records) ?? before["snapshot"],
     configs: {
-      ...(before["configs"] as object | undefined),
+      ...withoutLostRecords(archiveRecordsIn(before["configs"]), before),
       ...Object.fromEntries(
         records.filter(({ step }) => step.do === "backup").map(({ step, record }) => [step.host, record]),
       ),
     },
   }),
-  superseded: async ({ snapshot, configs }, probes) => ({
-    ...(snapshot !== undefined && { snapshot: await probes.orLaterSnapshot(snapshot as SnapshotRecord) }),
-    configs: await withLaterArchives(configs, "etcd-config", probes),
-  }),
+  superseded: async (outputs, probes) => {
+    const { snapshot } = outputs;
+    const configs = await withLaterArchives(outputs["configs"], "etcd-config", probes);
+    return {
+      ...(snapshot !== undefined && { snapshot: await probes.orLaterSnapshot(snapshot as SnapshotRecord) }),
+      configs,
+      ...notesOfLoss(await findLostConfigs({ ...outputs, configs }, probes)),
+    };
+  },
   lost: async (outputs, probes) => {
     const snapshot = outputs["snapshot"] as SnapshotRecord | undefined;
     if (snapshot === undefined) return ["no snapshot is recorded: `up` takes one"];
-    const configs = Object.values((outputs["configs"] ?? {}) as Record<string, BackupRecord>);
-    return lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : []), ...configs], "a fresh snapshot", probes);
+    const { renewable, final } = await findLostConfigs(outputs, probes);
+    const data = await lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])], remedy, probes);
+    return [...data, ...renewable, ...final];
   },
 } satisfies ResourceKind;
 

@@ -3,12 +3,16 @@
  * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
  * altered and no later one stands for it; delete forgets, and removes no backup.
  */
-import { lostBackups } from "../archive/remote/local-archive.ts";
+import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/lost-records.ts";
 import { pruneStep } from "../archive/retention.ts";
-import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { backUp, type BackupRecord, withLaterArchives } from "./apply.ts";
+import type { LocalProbes } from "../lifecycle/probes.ts";
+import type { Outputs, ResourceKind } from "../lifecycle/resource-definition.ts";
+import { backUp, withLaterArchives } from "./apply.ts";
 import { leavingOutOfService } from "./in-service.ts";
 import { planBackups } from "./plan.ts";
+
+const findLost = ({ backups, retired }: Outputs, probes: LocalProbes) =>
+  findLostArchives(archiveRecordsIn(backups), retired ?? {}, "`up` takes a fresh set of every master", probes);
 
 export const masterBackup = {
   type: "MasterBackup",
@@ -37,15 +41,16 @@ export const masterBackup = {
   },
   remember: (records, before) => ({
     backups: {
-      ...(before["backups"] as object | undefined),
+      ...withoutLostRecords(archiveRecordsIn(before["backups"]), before),
       ...Object.fromEntries(records.map(({ step, record }) => [step.host, record])),
     },
   }),
-  superseded: async ({ backups }, probes) => ({ backups: await withLaterArchives(backups, "master", probes) }),
-  lost: (outputs, probes) =>
-    lostBackups(
-      Object.values((outputs["backups"] ?? {}) as Record<string, BackupRecord>),
-      "a fresh set of every master",
-      probes,
-    ),
+  superseded: async (outputs, probes) => {
+    const backups = await withLaterArchives(outputs["backups"], "master", probes);
+    return { backups, ...notesOfLoss(await findLost({ ...outputs, backups }, probes)) };
+  },
+  lost: async (outputs, probes) => {
+    const { renewable, final } = await findLost(outputs, probes);
+    return [...renewable, ...final];
+  },
 } satisfies ResourceKind;

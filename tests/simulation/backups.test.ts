@@ -101,3 +101,30 @@ describe("a return is given up, with `backup.keep: 1`", () => {
     assert.deepEqual(pathsOf(stack).slice(2), before);
   });
 });
+
+describe("a lost archive that cannot be taken again is reported once", () => {
+  const departures: Record<string, (stack: Stack) => Stack> = {
+    "a retired master": (stack) => stack.deleteLine(m3),
+    "a master with `etcd: false`": (stack) => stack.putLine(m3, { etcd: false }),
+  };
+  for (const [who, leave] of Object.entries(departures))
+    story(who, async () => {
+      const stack = leave(await adoptedStack());
+      await quickUp(stack);
+      stack.cluster.archives = [];
+      const { plan } = await stack.mustUp();
+      assert.match(oneLineOf(plan), /is gone: its host has left, so it cannot be taken again/);
+      const next = await stack.mustUp();
+      assert.deepEqual(next.updated, []);
+      assert.doesNotMatch(oneLineOf(next.plan), /is gone/);
+    });
+
+  story("the record of a retired master stays while its archive is there", async () => {
+    const stack = await adoptedStack();
+    await quickUp(stack.deleteLine(m3));
+    stack.cluster.archives = stack.cluster.archives.filter(({ host }) => host === m3);
+    await quickUp(stack);
+    assert.ok(m3 in (stack.state.resources["MasterBackup"]?.outputs["backups"] as object));
+    await assertNoUpdate(stack);
+  });
+});

@@ -60,7 +60,7 @@ export async function lostBackups(
   );
   return states
     .filter(({ state }) => state !== "there")
-    .map(({ record, state }) => `${record.archive} is ${state}: \`up\` takes ${remedy}`);
+    .map(({ record, state }) => `${record.archive} is ${state}: ${remedy}`);
 }
 
 /** A file's sha256, hexadecimal. One buffer is reused: a stream would leave as much garbage as the file is long. */

@@ -2,7 +2,6 @@
  * Plans a backup of each host that takes over a CA or a signer. The run's set was taken before the hand-over, so a host
  * that is restored from it would come back without them.
  */
-import { posix } from "node:path";
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import { backupsAmong } from "../archive/sets.ts";
 import { nobodyLeaves } from "../change/planner.ts";
@@ -49,4 +48,4 @@ function isArchiveOutdated(host: string, world: World, change: Change): boolean 
 }
 
 const isMasterArchive = (host: string, { archive }: ArchivedAuthority): boolean =>
-  backupsAmong([posix.basename(archive)], posix.dirname(archive), host).some(({ kind }) => kind === "master");
+  backupsAmong(archive.split("/").slice(-1), "", host).some(({ kind }) => kind === "master");

@@ -3,7 +3,7 @@
  * fresh snapshot, verify the copy off the host and keep both; read tells when it is gone or altered and no later one
  * stands for it; delete forgets. With `backup.drill` the set is booted too. Nothing behind it runs when any check fails.
  */
-import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/lost-records.ts";
+import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/remote/lost-records.ts";
 import { lostBackups } from "../archive/remote/local-archive.ts";
 import { pruneStep } from "../archive/retention.ts";
 import { applyDrill } from "../backup-drill/apply.ts";

@@ -3,7 +3,7 @@
  * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
  * altered and no later one stands for it; delete forgets, and removes no backup.
  */
-import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/lost-records.ts";
+import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/remote/lost-records.ts";
 import { pruneStep } from "../archive/retention.ts";
 import type { LocalProbes } from "../lifecycle/probes.ts";
 import type { Outputs, ResourceKind } from "../lifecycle/resource-definition.ts";

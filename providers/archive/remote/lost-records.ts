@@ -1,8 +1,8 @@
 /** Recorded archives that are gone or altered. Those of hosts that have left cannot be taken again. */
-import { filterKeys } from "../collections.ts";
-import type { LocalProbes } from "../lifecycle/probes.ts";
-import type { Outputs } from "../lifecycle/resource-definition.ts";
-import { type StoredFile, lostBackups } from "./remote/local-archive.ts";
+import { filterKeys } from "../../collections.ts";
+import type { LocalProbes } from "../../lifecycle/probes.ts";
+import type { Outputs } from "../../lifecycle/resource-definition.ts";
+import { type StoredFile, lostBackups } from "./local-archive.ts";
 
 /** By host. */
 type ArchiveRecords = Readonly<Record<string, StoredFile>>;

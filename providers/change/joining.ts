@@ -1,15 +1,17 @@
 /** How a master that joins etcd, comes back or is adopted is written into the lists of members and masters. */
+import { applyPatch, structuredPatch } from "diff";
 import { filterKeys } from "../collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../openshift/etcd/conf.ts";
 import { bracketed, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
-import type { HostAddresses } from "../openshift/host/facts.ts";
-import { identityOf } from "../openshift/host/identity.ts";
+import { type FileFacts, type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
+import { type HostIdentity, hostsOfStayingMembers, identityOf, returningMasters } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import { isHostName } from "../settings.ts";
 import { escapeControls } from "../text/quote.ts";
-import { Refusal, refusedAt } from "../text/refusal.ts";
-import { stayingMasterFacts } from "./planner.ts";
+import { Refusal, Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
+import { type ListEditor, editOfHostFile, fileEditStep, stayingMasterFacts } from "./planner.ts";
+import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
 /** The member as the host's own etcd.conf describes it. @throws Refusal when that is missing, or another host's */
@@ -66,4 +68,92 @@ export function noProxyItems(items: readonly string[], name: string, change: Cha
     ...(hasAll(Object.keys(masters)) ? [name] : []),
     ...(hasAll(Object.values(masters)) ? identity.addresses.slice(0, 1) : []),
   ];
+}
+
+/** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
+export const isNodeRestored = (name: string, { cluster }: World, { returns }: Change): boolean =>
+  ifReachable(cluster)?.nodes.some((node) => node.name === name && node.returned === (returns?.[name]?.left ?? "")) ===
+  true;
+
+/**
+ * The newest copy that has the hosts, byte for byte, if nothing else has changed since. Otherwise their lines are put
+ * into the present text where those around them still fit; and where they do not, the text stays as it is.
+ * @param copies the newest first
+ * @param without the retirement's edit
+ */
+export function undoByCopy(present: string, copies: readonly string[], without: (text: string) => string): string {
+  if (without(present) !== present) return present;
+  for (const copy of copies) {
+    const cut = unlessRefused(() => without(copy)) ?? copy;
+    if (cut === copy) continue;
+    if (cut === present) return copy;
+    const patch = structuredPatch("", "", cut, copy, "", "", { context: 1 });
+    const merged = applyPatch(present, patch);
+    return merged !== false && unlessRefused(() => without(merged)) === present ? merged : present;
+  }
+  return present;
+}
+
+/** The copies that earlier runs kept of a file, the newest first. @throws Unanswered if they could not be read */
+export function keptTextsOf(host: string, path: string, { forReturn }: World): readonly string[] {
+  const kept = forReturn?.kept[host];
+  if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
+  throw new Unanswered(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
+}
+
+/** How returning masters are put back into one kind of list. `add` is for what no kept copy restores. */
+export interface ListReturn extends ListEditor {
+  /** The list, for the step's title. */
+  readonly where: string;
+  /** The list has the hosts with this role. */
+  readonly role: "master" | "etcd";
+  /** Applied to the file and to its copies first. */
+  readonly prepare?: (text: string) => string;
+}
+
+/** The edit that puts the returning masters back into another host's file; undefined if it has them. */
+export function listReturnStep(
+  host: string,
+  file: FileFacts | undefined,
+  { where, role, drop, add, prepare = (text) => text }: ListReturn,
+  world: World,
+  change: Change,
+): Step | undefined {
+  if (file === undefined) return undefined;
+  const names = Object.keys(withRole(change.returns ?? {}, role));
+  const without = (text: string): string => names.reduce((now, name) => drop(now, name).text, text);
+  const copies = keptTextsOf(host, file.path, world).flatMap((copy) => unlessRefused(() => prepare(copy)) ?? []);
+  const edit = editOfHostFile(host, file, (text) =>
+    names.reduce((now, name) => add(now, name), undoByCopy(prepare(text), copies, without)),
+  );
+  const title = `put ${Object.keys(returningMasters(change)).join(", ")} back into ${where}`;
+  return edit && fileEditStep(host, edit, title, []);
+}
+
+/** What is needed to update a returning master's own lists, which have missed every change since it left. */
+export interface OwnLists {
+  readonly name: string;
+  /** A master that stays, whose lists are current. */
+  readonly peer: string;
+  readonly world: World;
+  /** With the returning masters among those that stay. */
+  readonly change: Change;
+}
+
+const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
+
+/** The peer's URLs of members that the list lacks, and the list's hosts that neither have a member nor are the peer's. */
+export function urlDifferences(own: readonly string[], theirs: readonly string[], { name, change }: OwnLists) {
+  const members = Object.keys(hostsOfStayingMembers(change)).map((member) => identityOf(member, change));
+  const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
+  // a list without any member leads to etcd in a way of its own
+  if (![own, theirs].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
+    return { lacking: [], stale: [] };
+  const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));
+  const isStale = (url: string): boolean =>
+    memberAt(url) === undefined && !theirs.map(hostOfUrl).includes(hostOfUrl(url));
+  return {
+    lacking: theirs.filter((url) => ![undefined, name].includes(memberAt(url)) && !isListed(url)),
+    stale: own.filter(isStale).map((url): HostIdentity => ({ name: hostOfUrl(url), addresses: [] })),
+  };
 }

@@ -32,13 +32,16 @@ export const fileEditStep = (
   takesOut,
 });
 
-/** One kind of list in a file. */
-export interface ListEdit {
-  /** The hosts that it is to have from now on. */
-  readonly coming: readonly string[];
+/** Edits one kind of list in a file, for retirements, adoptions and returns. */
+export interface ListEditor {
   /** Adds a host unless it is there. */
   readonly add: (text: string, name: string) => string;
   readonly drop: (text: string, name: string) => { readonly text: string; readonly dropped: readonly unknown[] };
+}
+
+export interface ListEdit extends ListEditor {
+  /** The hosts that the list is to have from now on. */
+  readonly coming: readonly string[];
 }
 
 export interface EditedList {

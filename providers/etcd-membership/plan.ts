@@ -2,6 +2,7 @@
 import { comingMembers, joiningMember } from "../change/joining.ts";
 import { observedMembers, removalQuestion, stayingEtcd } from "../change/members.ts";
 import {
+  type ListEditor,
   editedList,
   fileEditStep,
   leavingMasterFacts,
@@ -183,21 +184,25 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
   return { file, reader: etcdConfReader(facts) };
 }
 
+export const initialClusterEditor = (reader: ConfReader, world: World, change: Change): ListEditor => ({
+  add: (text, name) => addInitialMember(text, joiningMember(name, world, change), reader),
+  drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
+});
+
 /** ETCD_INITIAL_CLUSTER of the hosts that stay. */
 export const planConfEdits: Planner = (world, change) =>
   Object.keys(withRole(change.stays, "etcd")).flatMap((host): Step[] => {
     const { file, reader } = etcdConfOf(world, host);
     const list = editedList(host, file, change, {
+      ...initialClusterEditor(reader, world, change),
       coming: comingMembers(change),
-      add: (text, name) => addInitialMember(text, joiningMember(name, world, change), reader),
-      drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
     });
     if (list === undefined) return [];
     const title = `${listEditInWords(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;
     return [fileEditStep(host, list.edit, title, list.dropped)];
   });
 
-export function dropFromInitialCluster(
+function dropFromInitialCluster(
   conf: string,
   identity: HostIdentity,
   reader: ConfReader,

@@ -17,6 +17,7 @@ import { joinMember } from "./apply-join.ts";
 import { moveLeader, stopLeader } from "./apply-leadership.ts";
 import { stopEtcdService } from "./apply-switch-off.ts";
 import { removeMember, setAsideData } from "./apply.ts";
+import { planMembershipIn } from "./plan-in.ts";
 import { planJoiningHosts } from "./plan-join.ts";
 import { planConfEdits, planMembership, unprovedRemoval } from "./plan.ts";
 
@@ -33,6 +34,7 @@ export const etcdMembership = {
   outputs: ["etcd"],
   list: "members",
   plan: planMembers,
+  planIn: planMembershipIn,
   brief: (steps, _world, change) => {
     const gone = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${hostsInBrief([step.of], change)})`] : [],

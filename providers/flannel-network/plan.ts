@@ -1,6 +1,13 @@
 /** FlannelNetwork: the etcd endpoints of flannel. */
 import { clientUrlBeside, comingMembers } from "../change/joining.ts";
-import { editedList, fileEditStep, listEditInWords, nobodyEverLeft, stayingMasterFacts } from "../change/planner.ts";
+import {
+  type ListEditor,
+  editedList,
+  fileEditStep,
+  listEditInWords,
+  nobodyEverLeft,
+  stayingMasterFacts,
+} from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
@@ -31,31 +38,40 @@ export function flannelNotWell(step: Step<"restart-flannel">, world: World, { st
   return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
 }
 
-/** The staying masters one after the other, then all reachable nodes side by side. */
 export const planFlannel: Planner = (world, change) => {
   if (nobodyEverLeft(change) || change.returns !== undefined) return [];
+  return planOnEveryHost(world, change, (host, file) => endpointsStep(host, file, world, change));
+};
+
+/** The staying masters one after the other, then all reachable nodes side by side. */
+export function planOnEveryHost(
+  world: World,
+  change: Change,
+  editOf: (host: string, file: FileFacts) => Step | undefined,
+): Step[] {
   const masters = stayingMasters(change).flatMap((host) => {
     const { files, flanneld } = stayingMasterFacts(world, host);
-    return flannelSteps(host, files.flanneld && endpointsStep(host, files.flanneld, world, change), flanneld);
+    return flannelSteps(host, files.flanneld && editOf(host, files.flanneld), flanneld);
   });
   const nodes = Object.entries(world.nodes).flatMap(([host, facts]) =>
     isReachable<NodeFacts>(facts)
-      ? flannelSteps(host, facts.flanneldFile && endpointsStep(host, facts.flanneldFile, world, change), facts.flanneld)
+      ? flannelSteps(host, facts.flanneldFile && editOf(host, facts.flanneldFile), facts.flanneld)
       : [],
   );
   return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];
-};
+}
 
 /** Nodes whose flannel could not be looked at, with the reason. */
 export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
+export const endpointsEditor = (world: World, change: Change): ListEditor => ({
+  add: (text, name) => addEndpoint(text, (urls) => clientUrlBeside(urls, name, world, change)),
+  drop: (text, name) => dropEndpoint(text, identityOf(name, change)),
+});
+
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const list = editedList(host, file, change, {
-    coming: comingMembers(change),
-    add: (text, name) => addEndpoint(text, (urls) => clientUrlBeside(urls, name, world, change)),
-    drop: (text, name) => dropEndpoint(text, identityOf(name, change)),
-  });
+  const list = editedList(host, file, change, { ...endpointsEditor(world, change), coming: comingMembers(change) });
   return list && fileEditStep(host, list.edit, listEditInWords(list, "the etcd endpoints"), list.dropped);
 }
 

@@ -9,6 +9,7 @@ import type { HostAddresses } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { restartFlannel } from "./apply-restart.ts";
+import { planFlannelIn } from "./plan-in.ts";
 import { flannelNotWell, planFlannel, unreachableNodes } from "./plan.ts";
 import { refuseUnlearntNodes } from "./unlearnt-nodes.ts";
 
@@ -21,6 +22,7 @@ export const flannelNetwork = {
   list: "masters",
   also: ["nodes"],
   asks: ["nodes"],
+  planIn: planFlannelIn,
   plan: planFlannel,
   refuses: ({ settings }, olds, { departures }) =>
     departures?.nodes?.isFirst === true ? refuseUnlearntNodes((olds["nodes"] ?? {}) as HostAddresses, settings) : [],

@@ -16,6 +16,7 @@ import { hostsInBrief } from "../pages/outline.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { putBackInPools } from "./apply-out-of-service.ts";
 import { editPools } from "./apply.ts";
+import { planPoolsIn } from "./plan-in.ts";
 import { planBalancer, rememberedLines, serversNotUp, unrestorableLines } from "./plan.ts";
 
 const balancerIn = (inputs: Inputs): string => String(inputs["loadBalancer"]);
@@ -35,6 +36,7 @@ export const loadBalancerPool = {
   retiresNodes: "until done",
   also: ["loadBalancer", "config", "service"],
   plan: (world, change, inputs) => planBalancer(balancerIn(inputs), knownLinesIn(inputs))(world, change),
+  planIn: planPoolsIn,
   brief: (steps, _world, change) => {
     const on = steps.map(({ host }) => host);
     const gone = steps.flatMap(({ takesOut = [] }) => takesOut);

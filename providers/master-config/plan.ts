@@ -2,6 +2,7 @@
 import { clientUrlBeside, comingMembers, noProxyItems } from "../change/joining.ts";
 import {
   type EditedList,
+  type ListEditor,
   editedList,
   fileEditStep,
   isAtRest,
@@ -110,27 +111,36 @@ export const planMasterConfig: Planner = (world, change) => {
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
+/**
+ * etcdClientInfo.urls. Dropping a host also sets masterCount.
+ * @param othersThan the hosts whose URLs must not be taken for those of the named one
+ */
+export const clientUrlsEditor = (world: World, change: Change, othersThan: (name: string) => string[]): ListEditor => ({
+  add: (text, name) => {
+    const url = clientUrlBeside(clientUrls(text), name, world, change);
+    return url === undefined ? text : addClientUrl(text, url);
+  },
+  drop: (text, name) => {
+    const after = dropMaster(text, identityOf(name, change), stayingMasters(change).length, othersThan(name));
+    return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
+  },
+});
+
+export const noProxyEditor = (change: Change): ListEditor => ({
+  add: (text, name) => addNoProxy(text, (items) => noProxyItems(items, name, change)),
+  drop: (text, name) => dropNoProxy(text, identityOf(name, change)),
+});
+
 function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const list = editedList(host, file, change, {
-    coming: comingMembers(change),
-    add: (text, name) => {
-      const url = clientUrlBeside(clientUrls(text), name, world, change);
-      return url === undefined ? text : addClientUrl(text, url);
-    },
-    drop: (text, name) => {
-      const count = stayingMasters(change).length;
-      const after = dropMaster(text, identityOf(name, change), count, otherHostsThan(name, change));
-      return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
-    },
-  });
+  const editor = clientUrlsEditor(world, change, (name) => otherHostsThan(name, change));
+  const list = editedList(host, file, change, { ...editor, coming: comingMembers(change) });
   return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
 }
 
 function envStep(host: string, file: FileFacts, change: Change): Step | undefined {
   const list = editedList(host, file, leavingAs(change, "master"), {
+    ...noProxyEditor(change),
     coming: change.adopts ?? [],
-    add: (text, name) => addNoProxy(text, (items) => noProxyItems(items, name, change)),
-    drop: (text, name) => dropNoProxy(text, identityOf(name, change)),
   });
   return list && fileEditStep(host, list.edit, listEditInWords(list, "NO_PROXY"), list.dropped);
 }

@@ -10,6 +10,7 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { leavingMasters } from "../openshift/host/roles.ts";
 import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { restartMaster } from "./apply-restart-api.ts";
+import { planMasterConfigIn } from "./plan-in.ts";
 import { apiNotServing, planMasterConfig } from "./plan.ts";
 
 export const masterConfig = {
@@ -20,6 +21,7 @@ export const masterConfig = {
   list: "masters",
   also: ["restart"],
   plan: planMasterConfig,
+  planIn: planMasterConfigIn,
   brief: (steps, world, change) => {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
     const out = [...new Set(restarts.flatMap(({ balancers }) => balancers))];

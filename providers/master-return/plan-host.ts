@@ -1,11 +1,14 @@
 /** Plans what is done on a master that comes back: its files, its member, its static pods, its Node. */
+import { isNodeRestored } from "../change/joining.ts";
 import { hasMember } from "../change/members.ts";
 import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../change/planner.ts";
 import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ReturningMaster, World } from "../change/world.ts";
 import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
+import { withCurrentEndpoints } from "../flannel-network/plan-in.ts";
 import { flannelSteps } from "../flannel-network/plan.ts";
+import { withCurrentClientUrls, withCurrentNoProxy } from "../master-config/plan-in.ts";
 import { returnedAnnotation } from "../openshift/cluster/node-marks.ts";
 import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
@@ -15,7 +18,6 @@ import type { MasterFacts } from "../openshift/master/facts.ts";
 import { controllersPod, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import type { ArchivedCredentials } from "./facts.ts";
-import { configOfToday, envOfToday, flannelOfToday } from "./lists.ts";
 import {
   type FirstStart,
   firstStartOf,
@@ -41,10 +43,7 @@ declare module "../change/step.ts" {
 
 export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
 
-/** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
-export const isNodeRestored = (name: string, { cluster }: World, { returns }: Change): boolean =>
-  ifReachable(cluster)?.nodes.some((node) => node.name === name && node.returned === (returns?.[name]?.left ?? "")) ===
-  true;
+export { isNodeRestored };
 
 function missingCredentials(name: string, { forReturn }: World): ArchivedCredentials | undefined {
   const credentials = forReturn?.credentials[name];
@@ -99,11 +98,11 @@ function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Ch
   const lists = { name, world, change: afterReturn(change), peer: stayingMasters(change)[0] ?? "" };
   const edits = [
     ...step(ownMasterConfig(name, world), "today's etcdClientInfo.urls and masterCount", (text) =>
-      configOfToday(text, lists),
+      withCurrentClientUrls(text, lists),
     ),
-    ...step(facts.files.masterEnv, "today's masters in NO_PROXY", (text) => envOfToday(text, lists)),
+    ...step(facts.files.masterEnv, "today's masters in NO_PROXY", (text) => withCurrentNoProxy(text, lists)),
   ];
-  const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => flannelOfToday(text, lists));
+  const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
   // a master that was retired while it was dead has started with its old lists
   const off = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),

@@ -1,21 +1,30 @@
 /** The order of a return: the master works before anybody is sent to it. */
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { planMembershipIn } from "../etcd-membership/plan-in.ts";
+import { planFlannelIn } from "../flannel-network/plan-in.ts";
+import { planPoolsIn } from "../load-balancer-pool/plan-in.ts";
+import { planMasterConfigIn } from "../master-config/plan-in.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { onLine, planOwnSteps } from "./plan-host.ts";
-import { planFilesBack, planFlannelBack, planPoolsBack } from "./plan-others.ts";
 
 const lineOrder = ["make ready", "etcd", "switch on", "node"];
+
+/** The `planIn` of each resource that has one, in the order of a return, with its line on the plan's page. */
+export const returnPlanners: readonly (readonly [line: string, planIn: Planner])[] = [
+  ["files", planMembershipIn],
+  ["files", planMasterConfigIn],
+  ["flannel", planFlannelIn],
+  ["balancers", planPoolsIn],
+];
 
 export const planReturn: Planner = (world, change) => {
   if (change.returns === undefined) return [];
   const own = Object.entries(change.returns).flatMap(([name, master]) => planOwnSteps(name, master, world, change));
   return [
     ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
-    ...onLine("files", planFilesBack(world, change)),
-    ...onLine("flannel", planFlannelBack(world, change)),
-    ...onLine("balancers", planPoolsBack(world, change)),
+    ...returnPlanners.flatMap(([line, planIn]) => onLine(line, planIn(world, change))),
   ];
 };
 

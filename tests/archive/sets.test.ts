@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import type { BackupKind } from "../../providers/archive/names.ts";
 import { lastCompleteBackups, storedBackups } from "../../providers/archive/remote/stored-sets.ts";
-import { backupSetsOf, chooseBackupSet, timeOfSet } from "../../providers/archive/sets.ts";
+import { backupSetsOf, chooseBackupSet, laterSetName, timeOfSet } from "../../providers/archive/sets.ts";
 import { drillBackups } from "../../providers/backup-drill/apply-drill.ts";
 import { keepDrill, lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
 import { openProvedBackup, proveBackup } from "../../providers/backup-drill/look-set.ts";
@@ -150,4 +150,11 @@ test("a master's backup is as old as the newest complete set with a verified arc
   const timeOf = (day: number): number => Date.UTC(2026, 0, day, 2, 15);
   assert.deepEqual(await ages(), { m0: timeOf(3), m1: timeOf(1), m2: timeOf(2) });
   assert.deepEqual(await lastCompleteBackups(join(folder, "not-there"), ["m0"], now), {});
+});
+
+test("a run's later backup sorts after its set, even within the same second or after the clock went back", () => {
+  const set = "20260101-235959-a1b2c3";
+  for (const offset of [-60_000, 0, 999])
+    assert.equal(laterSetName(set, timeOfSet(set) + offset), "20260102-000000-a1b2c3");
+  assert.equal(laterSetName(set, timeOfSet(set) + 62_000), "20260102-000101-a1b2c3");
 });

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
 import { keptTexts, keptTextsProbe } from "../../providers/master-return/look.ts";
-import { undoByCopy } from "../../providers/master-return/undo-removal.ts";
+import { undoByCopy } from "../../providers/change/joining.ts";
 import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
 
 test("copies that name the host are read once each, the newest text first, beside the file that a link leads to", (t) => {

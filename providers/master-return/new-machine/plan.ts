@@ -1,18 +1,16 @@
 /** Plans what only a master on an empty machine needs: its files, its old member away, and nobody sent to it early. */
 import { stayingEtcd } from "../../change/members.ts";
-import { answeredBalancer } from "../../change/planner.ts";
 import { afterReturn } from "../../change/returns.ts";
 import type { Step } from "../../change/step.ts";
 import type { Change, World } from "../../change/world.ts";
 import { filterKeys, mapValues } from "../../collections.ts";
-import { describeTakeOut, isOutOfPool } from "../../load-balancer-pool/plan.ts";
-import { identityAtBalancer, switchableLines } from "../../openshift/haproxy/switch.ts";
+import { poolsToLeave } from "../../load-balancer-pool/plan-in.ts";
+import { describeTakeOut } from "../../load-balancer-pool/plan.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { type HostIdentity, hostApiPort, identityOf, returningMasters } from "../../openshift/host/identity.ts";
 import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
 import { asMembers, hasRole, stayingMasters } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
-import { haproxiesIn } from "../../settings.ts";
 import { sh } from "../../text/quote.ts";
 import type { MasterArchive } from "../facts.ts";
 
@@ -48,21 +46,6 @@ export function restoreSteps(host: string, world: World): Step[] {
       ],
     },
   ];
-}
-
-/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
-export function poolsToLeave(name: string, world: World, change: Change): string[] {
-  if (
-    change.returns?.[name]?.anew !== true ||
-    ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") !== false
-  )
-    return [];
-  const after = afterReturn(change);
-  return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
-    const facts = answeredBalancer(world, change, balancer);
-    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
-    return lines.length > 0 && !isOutOfPool(world, after, balancer, name);
-  });
 }
 
 export function takeOutSteps(host: string, world: World, change: Change): Step[] {

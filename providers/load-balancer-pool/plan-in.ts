@@ -1,0 +1,77 @@
+/** LoadBalancerPool's part in a return: the master's server lines come back where they were, at every haproxy. */
+import { isNodeRestored, keptTextsOf } from "../change/joining.ts";
+import { answeredBalancer } from "../change/planner.ts";
+import { afterReturn } from "../change/returns.ts";
+import type { Step } from "../change/step.ts";
+import type { Change, Planner, World } from "../change/world.ts";
+import { filterKeys, mapValues } from "../collections.ts";
+import { planBalancerReturn } from "../node-drain/plan.ts";
+import { hostServerEntries } from "../openshift/haproxy/edit.ts";
+import { type KnownLines, knownLinesOf } from "../openshift/haproxy/remembered-lines.ts";
+import { identityAtBalancer, switchableLines } from "../openshift/haproxy/switch.ts";
+import { ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { identityOf, returningMasters } from "../openshift/host/identity.ts";
+import { haproxiesIn } from "../settings.ts";
+import { Refusal, unlessRefused } from "../text/refusal.ts";
+import { isOutOfPool } from "./plan.ts";
+
+/** @throws Refusal where a haproxy would stay without a master that has not come back yet */
+export const planPoolsIn: Planner = (world, change) => {
+  const names = Object.keys(returningMasters(change));
+  const after = afterReturn(change);
+  // the steps before make their APIs ready
+  const hosts = mapValues(
+    filterKeys(world.hosts, (name) => names.includes(name)),
+    (facts) => (isReachable(facts) ? { ...facts, readiness: { ...facts.readiness, ready: true } } : facts),
+  );
+  return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
+    const lines = formerLines(balancer, world, change);
+    const { step, missing } = planBalancerReturn({ ...world, hosts }, after, balancer, lines, names);
+    for (const [name, why] of Object.entries(missing))
+      if (!isNodeRestored(name, world, change))
+        throw new Refusal(
+          "server-line-missing",
+          `${name} cannot be put back into the pools of ${balancer}: ${why}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
+          { about: `${name} ${balancer}` },
+        );
+    // a killed retirement may have left it drained; on a new machine it is kept out until now
+    const out = names.filter(
+      (name) => isOutOfPool(world, after, balancer, name) || poolsToLeave(name, world, change).includes(balancer),
+    );
+    const back = out.map((name): Step => {
+      const title = `put ${name} back into the pools`;
+      return { do: "put-back", host: balancer, balancer, node: identityOf(name, change), title };
+    });
+    return [...(step ? [step] : []), ...back];
+  });
+};
+
+/** Where the masters' server lines stood, by the newest copy of each file that has some. */
+function formerLines(balancer: string, world: World, change: Change): KnownLines {
+  const facts = answeredBalancer(world, change, balancer);
+  const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
+  const former = facts.config.withTexts(({ path, text }) => {
+    const hasServers = (copy: string): boolean => {
+      const config = facts.config.withTexts((file) => (file.path === path ? copy : file.text));
+      const servers = unlessRefused(() => identities.flatMap((host) => hostServerEntries(config, host)));
+      return servers?.some(({ file }) => file === path) === true;
+    };
+    return hasServers(text) ? text : (keptTextsOf(balancer, path, world).find(hasServers) ?? text);
+  });
+  return knownLinesOf(former, identities);
+}
+
+/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
+export function poolsToLeave(name: string, world: World, change: Change): string[] {
+  if (
+    change.returns?.[name]?.anew !== true ||
+    ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") !== false
+  )
+    return [];
+  const after = afterReturn(change);
+  return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
+    const facts = answeredBalancer(world, change, balancer);
+    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+    return lines.length > 0 && !isOutOfPool(world, after, balancer, name);
+  });
+}

@@ -1,6 +1,5 @@
 /** Asks `ansible-inventory` what the planned edit does, on copies on the machine that has the inventory. */
 import type { LookAccess } from "../change/look-access.ts";
-import { editsOfStep } from "../change/show.ts";
 import type { Change, World } from "../change/world.ts";
 import type { AnsibleCheck, InventoryProbes } from "../lifecycle/probes.ts";
 import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
@@ -15,7 +14,12 @@ import {
   ansibleTimeout,
 } from "../openshift/inventory/ansible-check.ts";
 import { leavingNamesIn } from "../openshift/inventory/edit.ts";
-import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
+import {
+  type InventoryFacts,
+  type InventoryFileFacts,
+  editableFiles,
+  inventoryFiles,
+} from "../openshift/inventory/facts.ts";
 import { namesInInventory } from "../openshift/inventory/files.ts";
 import { groupsKeptWithEtcd } from "../openshift/inventory/model/leave-group.ts";
 import { encodeLike, originalBytes } from "../remote/host/files.ts";
@@ -24,8 +28,11 @@ import { thisMachine } from "../remote/machine/local-host.ts";
 import { messageOf } from "../text/refusal.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { leavingIdentities } from "./leaving.ts";
-import { missingMasters, planInventoryReturn } from "./plan-return.ts";
-import { namesOfLeaving, planInventory } from "./plan.ts";
+import { findOwnChanges } from "./own-changes.ts";
+import type { PlannedEdit } from "./plan-commit.ts";
+import { planReturnAfter } from "./plan-return.ts";
+import { namesOfLeaving, planRemoval } from "./plan.ts";
+import { withTexts } from "./returning.ts";
 
 /** Ansible takes seconds to start, and says the same of the same bytes: a run's answers, by the hash of the question. */
 const answersOfRun = new WeakMap<LookAccess, Map<string, string>>();
@@ -48,40 +55,41 @@ export async function askAnsibleOn(
 ): Promise<Partial<World>> {
   const { inventory } = world;
   if (!isReachable(inventory)) return {};
-  const compare = (edits: readonly FileReplacement[], expected: ExpectedHosts): Promise<AnsibleAnswer> =>
-    probes.ansible(machine, { inventory, edits, expected, known });
+  const compare = (facts: InventoryFacts, planned: readonly PlannedEdit[], expected: ExpectedHosts) => {
+    const edits = planned.flatMap(({ path, text }) =>
+      editableFiles(facts).flatMap((before) => (before.path === path ? [{ before, after: text }] : [])),
+    );
+    return probes.ansible(machine, { inventory: facts, edits, expected, known });
+  };
   try {
-    const out = planInventory(world, change).flatMap(editsOfStep);
-    if (out.length > 0) {
-      const hosts = leavingIdentities(change);
-      const names = namesOfLeaving(inventory, hosts);
-      const onlyEtcd = namesOfLeaving(
-        inventory,
-        hosts.filter((host) => host.onlyEtcd),
-      );
-      const all = inventory.texts.read();
-      const keepsEtcd = { names: leavingNamesIn(all, hosts).keepsEtcd, groups: groupsKeptWithEtcd(all.resolved) };
-      return { ansible: await compare(out, { names, onlyEtcd, keepsEtcd, back: false }) };
-    }
-    const edits = planInventoryReturn(world, change).flatMap(editsOfStep);
-    if (edits.length === 0) return {};
-    const { back, names } = hostsPutBack(inventory, edits, change);
-    return { ansible: { ...(await compare(edits, { names, back: true })), back } };
+    const ownChanges = findOwnChanges(inventory, world, change);
+    const removals = planRemoval(inventory, world, change, ownChanges).edits;
+    const out =
+      removals.length === 0 ? undefined : await compare(inventory, removals, hostsTakenOut(inventory, change));
+    if (out !== undefined && "difference" in out) return { ansible: out };
+    const { edits } = planReturnAfter(removals, { inventory, world, change }, ownChanges);
+    if (edits[0] === undefined) return out === undefined ? {} : { ansible: out };
+    // the return is compared with what the removal leaves, so that a difference belongs to one of the two
+    const { back } = edits[0];
+    const between = { ...inventory, texts: withTexts(inventory.texts, removals) };
+    const then = withTexts(between.texts, edits).read();
+    const names = new Set(back.flatMap((name) => [...namesInInventory(then, identityOf(name, change))]));
+    const answer = await compare(between, edits, { names, back: true });
+    return { ansible: { ...("agrees" in answer ? (out ?? answer) : answer), back, ...(out && { alsoOut: true }) } };
   } catch (error) {
     return { ansible: { unanswered: messageOf(error) } };
   }
 }
 
-/** The hosts that the edits put back, and every name of theirs. */
-function hostsPutBack(inventory: InventoryFacts, edits: readonly FileReplacement[], change: Change) {
-  const texts = inventory.texts.other(
-    inventoryFiles(inventory).map((file) => ({ ...file, text: textAfterEdits(edits, file) })),
+function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts {
+  const hosts = leavingIdentities(change);
+  const onlyEtcd = namesOfLeaving(
+    inventory,
+    hosts.filter((host) => host.onlyEtcd),
   );
-  const still = missingMasters({ texts }, change);
-  const back = missingMasters(inventory, change).filter((name) => !still.includes(name));
-  const then = texts.read();
-  const names = new Set(back.flatMap((name) => [...namesInInventory(then, identityOf(name, change))]));
-  return { back, names };
+  const all = inventory.texts.read();
+  const keepsEtcd = { names: leavingNamesIn(all, hosts).keepsEtcd, groups: groupsKeptWithEtcd(all.resolved) };
+  return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keepsEtcd, back: false };
 }
 
 const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>

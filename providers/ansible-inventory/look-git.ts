@@ -15,7 +15,7 @@ import {
 import { gitProbe, readGitFacts } from "../openshift/inventory/git.ts";
 import { type ScriptRunner, askHost } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
-import { hasUncommittedFiles } from "./plan-commit.ts";
+import { hasUncommittedFiles } from "./own-changes.ts";
 
 /** Adds git's facts to a local inventory, and the kept copies if uncommitted changes may be ours. */
 export async function askWorkTree(

@@ -1,13 +1,10 @@
 /** Plans the removal of retired hosts from the inventory. */
-import type { AuthorityName } from "../archive/archived-authority.ts";
-import { authorityDetails, keeperAfter } from "../certificate-authority/keeper.ts";
-import { nobodyEverLeft, nobodyLeaves } from "../change/planner.ts";
+import { nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
-import { type FileReplacement, isReachable } from "../openshift/host/facts.ts";
-import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
-import { hasRole } from "../openshift/host/roles.ts";
-import type { EditedInventories, FileEdit, FirstOfGroup } from "../openshift/inventory/edit.ts";
+import { type FileReplacement, fileWithText, isReachable } from "../openshift/host/facts.ts";
+import type { HostIdentity } from "../openshift/host/identity.ts";
+import type { EditedInventories, FileEdit } from "../openshift/inventory/edit.ts";
 import {
   type InventoryFacts,
   type InventoryFileFacts,
@@ -23,8 +20,10 @@ import { nothingBeside } from "../openshift/inventory/model/inventory.ts";
 import { editFolder } from "../openshift/inventory/strays.ts";
 import { firstOfList } from "../text/quote.ts";
 import { Refusal, Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
-import { firstsWithout, leavingIdentities, leavingWholly, mostInTitle, takingOut } from "./leaving.ts";
-import { type OwnChanges, commitSteps, ownRemovals, uncommittedRefusal, withEarlierLeaving } from "./plan-commit.ts";
+import { holdersAfterRemoval } from "./holders.ts";
+import { leavingIdentities, leavingWholly, mostInTitle, takingOut } from "./leaving.ts";
+import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
+import { type PlannedEdit, commitSteps, uncommittedRefusal } from "./plan-commit.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -44,37 +43,68 @@ declare module "../change/step.ts" {
   }
 }
 
-/** Masters and nodes leave every group, members `[etcd]`; the holders of the authorities are first in theirs. */
+/** The edits of the files in the order of writing, and the steps before and after them. */
+export interface InventoryPlan {
+  readonly first: readonly Step[];
+  readonly edits: readonly PlannedEdit[];
+  readonly last: readonly Step[];
+}
+
+/** The steps for the leaving hosts alone, as if no master were missing. */
 export const planInventory: Planner = (world, change) => {
-  if (nobodyEverLeft(change) && change.nodesOut === undefined) return [];
   const { inventory } = world;
   if (!isReachable(inventory)) {
     if (nobodyLeaves(change)) return [];
     throw new Unanswered(`the inventory could not be read: ${inventory.unreachable}`);
   }
+  const ownChanges = findOwnChanges(inventory, world, change);
+  const earlier = [...ownChanges].filter(([, { out }]) => out.length > 0);
+  return inventorySteps(inventory, planRemoval(inventory, world, change, ownChanges), new Map(earlier), change);
+};
+
+/** Masters and nodes leave every group, members `[etcd]`; the holders of the authorities are first in theirs. */
+export function planRemoval(
+  inventory: InventoryFacts,
+  world: World,
+  change: Change,
+  ownChanges: OwnChanges,
+): InventoryPlan {
+  if (nobodyLeaves(change)) return { first: [], edits: [], last: [] };
   return refusedAt(`${inventoryHost(change)}: ${inventoryPlace(inventory)}`, () => {
-    const edits = nobodyLeaves(change) ? [] : editSteps(inventory, world, change);
+    const out = Object.keys(change.leaves);
+    const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
+      path: edit.path,
+      text: edit.text,
+      out,
+      back: [],
+      doing: describeEdit(edit, change),
+    }));
     // a killed run must still know an alias: of its line and its variables, what holds its address goes last
-    const moved =
-      nobodyLeaves(change) || !change.settings.inventory.moveHostVars ? [] : varsOfLeaving(inventory, change);
+    const moved = change.settings.inventory.moveHostVars ? varsOfLeaving(inventory, change) : [];
     const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
     const first = moved.filter((path) => !last.includes(path));
-    const ownChanges = ownRemovals(inventory, change, authorityHolders(world, change));
     const flaw = editRefusal(inventory, { edits, ownChanges }, world, change);
     if (flaw !== undefined) throw flaw;
-    const changes = { edits, ownChanges, hosts: Object.keys(change.leaves) };
-    const doing = (names: readonly string[]): string =>
-      takingOut(leavingIdentities(withEarlierLeaving(change)).filter(({ name }) => names.includes(name)));
-    const named = [...(edits.length > 0 ? changes.hosts : []), ...[...ownChanges.values()].flat()];
-    const what = named.every((name) => hasRole(change.stays, name, "master")) ? "out of etcd" : "retired";
-    const commits = commitSteps(inventory, changes, { what, doing }, change);
-    return [...moveSteps(first, change), ...edits, ...commits, ...moveSteps(last, change)];
+    return { first: moveSteps(first, change), edits, last: moveSteps(last, change) };
   });
-};
+}
+
+/** @param ownChanges are committed together with the edits */
+export const inventorySteps = (
+  inventory: InventoryFacts,
+  { first, edits, last }: InventoryPlan,
+  ownChanges: OwnChanges,
+  change: Change,
+): Step[] => [
+  ...first,
+  ...editSteps(inventory, edits, change),
+  ...commitSteps(inventory, edits, ownChanges, change),
+  ...last,
+];
 
 function editRefusal(
   inventory: InventoryFacts,
-  { edits, ownChanges }: { edits: readonly Step[]; ownChanges: OwnChanges },
+  { edits, ownChanges }: { edits: readonly PlannedEdit[]; ownChanges: OwnChanges },
   { ansible }: World,
   change: Change,
 ): Refusal | undefined {
@@ -133,11 +163,15 @@ function moveSteps(paths: readonly string[], change: Change): Step[] {
   return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title, ...more }];
 }
 
-function editSteps(inventory: InventoryFacts, world: World, change: Change): Step[] {
-  return editedInventory(inventory, world, change).edits.flatMap((edit) => {
+function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], change: Change): Step[] {
+  return edits.flatMap((edit, at) => {
     const file = editableFiles(inventory).find((candidate) => candidate.path === edit.path);
     if (file === undefined) return [];
-    const step = inventoryEditStep(file, edit.text, describeEdit(edit, change), change);
+    const isOfFile = ({ path }: PlannedEdit): boolean => path === file.path;
+    const before = fileWithText(file, edits.slice(0, at).findLast(isOfFile)?.text ?? file.text);
+    // a later edit takes its lines from the kept copies, so only the last one prunes them
+    const kept = edits.findLastIndex(isOfFile) > at && { kept: [] };
+    const step = inventoryEditStep({ ...file, ...before, ...kept }, edit.text, edit.doing, change);
     if (inventory.strays?.includes(file) !== true) return [step];
     const why = "openshift-ansible's playbooks read this file, though a bare ansible does not";
     return [{ ...step, notes: [why, ...(step.notes ?? [])] }];
@@ -146,11 +180,7 @@ function editSteps(inventory: InventoryFacts, world: World, change: Change): Ste
 
 /** What the plan makes of the files. */
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
-  editFolder(
-    inventory,
-    leavingIdentities(change),
-    firstsWithout(Object.keys(change.leaves), change, authorityHolders(world, change)),
-  );
+  editFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));
 
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [
@@ -168,7 +198,7 @@ function gitNotes({ git }: InventoryFileFacts, change: Change): string[] {
     : [`${where}: commit the change, or have it committed by inventory.commit`];
 }
 
-export function inventoryEditStep(file: InventoryFileFacts, after: string, doing: string, change: Change): Step {
+function inventoryEditStep(file: InventoryFileFacts, after: string, doing: string, change: Change): Step {
   const { keep } = change.settings.backup;
   const surplus = surplusCopies(file, keep);
   return {
@@ -185,10 +215,3 @@ export function inventoryEditStep(file: InventoryFileFacts, after: string, doing
     ],
   };
 }
-
-/** openshift-ansible takes the first of these groups for the holder. */
-export const authorityHolders = (world: World, change: Change): FirstOfGroup[] =>
-  (["openshift", "etcd"] as const satisfies readonly AuthorityName[]).flatMap((name) => {
-    const keeper = keeperAfter(world, change, name);
-    return keeper === undefined ? [] : [{ group: authorityDetails[name].group, host: identityOf(keeper, change) }];
-  });

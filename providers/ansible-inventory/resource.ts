@@ -7,7 +7,8 @@ import { isReachable } from "../openshift/host/facts.ts";
 import { inventoryGroups } from "../openshift/inventory/files.ts";
 import { firstOfList } from "../text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
-import { notesOnReturn, planInventoryReturn } from "./plan-return.ts";
+import { planRemovalAndReturn } from "./plan-both.ts";
+import { notesOnReturn } from "./plan-return.ts";
 import { planInventory } from "./plan.ts";
 
 export const ansibleInventory = {
@@ -20,11 +21,7 @@ export const ansibleInventory = {
   retiresNodes: "until done",
   also: ["path"],
   asks: ["ansible", "git", "forReturn"],
-  // removals come first; a missing master is put back by a separate edit
-  plan: (world, change) => {
-    const steps = planInventory(world, change);
-    return steps.length > 0 ? steps : planInventoryReturn(world, change);
-  },
+  plan: planRemovalAndReturn,
   brief: (steps) => {
     const files = steps.flatMap((step) => (step.do === "edit-inventory" ? [step.edit.before.path] : []));
     return { what: "inventory", on: files.length > 0 ? firstOfList(files, 2) : (steps[0]?.title ?? "") };

@@ -4,19 +4,27 @@ import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { allWithRole, hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
   if (change.leavingNodes === undefined) return controlPlaneAfter(world, change, leaving);
+  const { nodes, retired } = nodesInChange(world, change);
+  const isAsBefore =
+    [leaving, change.joins ?? [], change.adopts ?? [], Object.keys(change.returns ?? {})].flat().length === 0;
+  const masters = isAsBefore ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
+  return `nodes ${retired > 0 ? `${nodes} → ` : ""}${nodes - retired} · ${masters}`;
+}
+
+/** How many Nodes the cluster has besides those of its masters, and how many of them this change retires. */
+export function nodesInChange(world: World, change: Change): { nodes: number; retired: number } {
+  const masters = { ...allWithRole(change, "master"), ...change.returns };
   const nodes = (ifReachable(world.cluster)?.nodes ?? []).filter(
-    ({ name }) => !hasRole(change.stays, name, "master") && !hasRole(change.leaves, name, "master"),
+    ({ name, master }) => master !== true && !Object.hasOwn(masters, name),
   );
-  const staying = nodes.filter(({ name }) => !isLeavingNode(name, change));
-  const masters = leaving.length === 0 ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
-  return `nodes ${staying.length < nodes.length ? `${nodes.length} → ` : ""}${staying.length} · ${masters}`;
+  return { nodes: nodes.length, retired: nodes.filter(({ name }) => isLeavingNode(name, change)).length };
 }
 
 function controlPlaneAfter(world: World, change: Change, leaving: readonly string[]): string {

@@ -143,10 +143,13 @@ describe("a master that works and is missing", () => {
     assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
   });
 
-  it("waits until what leaves has left", () =>
-    assert.deepEqual(texts(ansibleInventory.plan(seen(`${without1}[lb]\n${m(3)}\n`, [before]), removing)), [
-      ["/srv/hosts", `${without1}[lb]\n`],
-    ]));
+  it("comes back by the same edit that takes a leaving host out", () => {
+    const state = seen(`${without1}[lb]\n${m(3)}\n`, [before]);
+    const steps = ansibleInventory.plan(state, removing);
+    assert.deepEqual(texts(steps), [["/srv/hosts", `${before}[lb]\n`]]);
+    assert.match(steps[0]?.title ?? "", /: take master-3\S+ out of every group; put master-1\S+ back/);
+    assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), removing), []);
+  });
 
   const gone = seen(without1, [before]);
   const none: [what: string, world: World, told: RegExp | undefined][] = [

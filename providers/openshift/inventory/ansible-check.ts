@@ -10,6 +10,8 @@ export type AnsibleAnswer = (
 ) & {
   /** The hosts that the edit puts back; absent: it takes hosts out. */
   readonly back?: readonly string[];
+  /** The edit that puts hosts back also takes others out. A difference is about those that come back. */
+  readonly alsoOut?: true;
 };
 
 /** The hosts that may be different. */

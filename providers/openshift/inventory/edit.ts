@@ -1,7 +1,7 @@
 /** Takes hosts out of an inventory of one file or several, proves the edit over all of them, and puts names back. */
 import { Refusal } from "../../text/refusal.ts";
 import type { HostIdentity } from "../host/identity.ts";
-import { readInventory } from "./file.ts";
+import { type InventoryFile, readInventory } from "./file.ts";
 import {
   type Inventories,
   type NamedText,
@@ -201,6 +201,7 @@ export interface RestoredText {
  * above that both files have in that section, else in front of the nearest below, else behind the group's last host. A
  * group that has the host already stays as it is; `line` counts in the returned text. A range, a flow mapping or an
  * anchor of YAML comes back only where the lines around it are what the removal left.
+ * @param isWanted the groups that it may come back into
  * @throws Refusal when its place is gone or changed, or when a line cannot be understood.
  */
 export function restoreNames(
@@ -208,18 +209,34 @@ export function restoreNames(
   previous: string,
   names: ReadonlySet<string>,
   form: InventoryForm,
+  isWanted: (group: string) => boolean = () => true,
 ): RestoredText {
-  if (form === "ini") return restoreToIni(inventory, previous, names);
+  if (form === "ini") return restoreToIni(inventory, previous, names, isWanted);
   try {
-    return restoreToYaml(inventory, previous, names);
+    return restoreToYaml(inventory, withoutUnwanted(inventory, previous, names, isWanted), names);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     const places = readInventory(previous, form)
-      .inventory.hosts.filter(({ name }) => names.has(name))
+      .inventory.hosts.filter(({ name, group }) => names.has(name) && isWanted(group))
       .map(({ group, line }) => `${group} (line ${line})`);
     throw new Refusal(
       "no-way-back",
       `${error.message}; put it back by hand, where the former file has it: ${places.join(", ")}`,
     );
   }
+}
+
+/** The former YAML file without the host in the groups that it is not to come back into. */
+function withoutUnwanted(
+  inventory: string,
+  previous: string,
+  names: ReadonlySet<string>,
+  isWanted: (group: string) => boolean,
+): string {
+  const groupsIn = (file: InventoryFile): string[] =>
+    file.inventory.hosts.filter(({ name }) => names.has(name)).map(({ group }) => group);
+  const former = readInventory(previous, "yaml");
+  const unwanted = new Set(groupsIn(former).filter((group) => !isWanted(group)));
+  if (unwanted.size > 0) for (const group of groupsIn(readInventory(inventory, "yaml"))) unwanted.delete(group);
+  return unwanted.size === 0 ? previous : former.drop(names, unwanted).text;
 }

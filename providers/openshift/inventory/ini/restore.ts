@@ -1,5 +1,5 @@
 import { alignLines } from "../../../text/align-lines.ts";
-import { type Insertion, joinLines, type TextLine, withInsertions } from "../../../text/lines.ts";
+import { type Insertion, eolOf, joinLines, type TextLine, withInsertions } from "../../../text/lines.ts";
 import { Refusal } from "../../../text/refusal.ts";
 import type { GroupPlace } from "../model/inventory.ts";
 import { iniEditsOf, type IniEdit, iniLineWithPattern } from "./edit.ts";
@@ -20,14 +20,27 @@ export function restoreToIni(
   text: string,
   previous: string,
   names: ReadonlySet<string>,
+  isWanted: (group: string) => boolean = () => true,
 ): { text: string; restored: GroupPlace[] } {
   const now = readIni(text);
   const before = readIni(previous);
   const there = new Set(iniEditsOf(now, names).map(({ line }) => line.section.group));
-  const edits = iniEditsOf(before, names).filter(({ line }) => !there.has(line.section.group));
+  const edits = iniEditsOf(before, names).filter(
+    ({ line }) => !there.has(line.section.group) && isWanted(line.section.group),
+  );
   const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, before), now));
   const ordered = insertions.toSorted((a, b) => a.at - b.at);
   return { text: joinLines(withInsertions(now, ordered)), restored: placesAfterInsertions(ordered) };
+}
+
+/** Adds a line without variables behind the group's last host. A group without hosts stays as it is. */
+export function appendToIniGroup(text: string, group: string, name: string): string {
+  const lines = readIni(text);
+  const last = lines.findLast(({ host, section }) => host !== undefined && section.group === group);
+  if (last === undefined) return text;
+  return joinLines(
+    withInsertions(lines, [{ at: last.number, replaced: 0, lines: [{ body: name, eol: eolOf(lines) }] }]),
+  );
 }
 
 function placesAfterInsertions(ordered: readonly GroupInsertion[]): GroupPlace[] {

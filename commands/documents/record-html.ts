@@ -1,7 +1,7 @@
 /** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
 import { shortNames } from "../../providers/pages/layout.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
-import { whoLeaves, whoRan } from "../../providers/remote/record/show.ts";
+import { changesOfRun, whoRan } from "../../providers/remote/record/show.ts";
 import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import { type RecordProof, unreadInWords } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
@@ -33,15 +33,22 @@ const list = (names: readonly string[] = []): string => (names.length === 0 ? "n
 /** A journal has a long list as one text. */
 const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
 
-export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: RunEvidence): string {
-  const last = runs[runs.length - 1] ?? runs[0];
-  const leaves = last.begin?.leaves ?? [];
-  const members = (last.begin?.members ?? []).map((name) => `the etcd member of ${name}`);
-  const nodes = last.begin?.nodes ?? [];
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+function titleOf({ run, begin }: RecordedRun): string {
+  const { leaves = [], members = [], nodes = [], returns = [], joins = [], adopts = [] } = begin ?? {};
+  const memberOf = (name: string): string => `the etcd member of ${name}`;
   const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${firstOfList(nodes, 3)}`];
-  const otherwise = last.begin?.returns ? `Return of ${list(last.begin.returns)}` : `Run ${last.run}`;
-  const title =
-    whoLeaves(last).length === 0 ? otherwise : `Retirement of ${[...leaves, ...members, ...ofNodes].join(", ")}`;
+  const parts = Object.entries({
+    retirement: [...leaves, ...members.map(memberOf), ...ofNodes],
+    return: [...returns, ...joins.map(memberOf)],
+    adoption: adopts,
+  }).flatMap(([what, names]) => (names.length === 0 ? [] : [`${what} of ${names.join(", ")}`]));
+  return parts.length === 0 ? `Run ${run}` : capitalized(parts.join("; "));
+}
+
+export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: RunEvidence): string {
+  const title = titleOf(runs[runs.length - 1] ?? runs[0]);
   const proofLines = proof.lines.map((line) => html`${line}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}
@@ -66,6 +73,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
     ["Ended", `${time(end?.at ?? run.last)}: ${runEndInWords(run, isAlive)}`],
     ["Approved plan", begin?.plan ?? "none was named"],
     ["Program", begin?.program ?? "unknown"],
+    ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), list(hosts)] as const),
     ["Masters before", list([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
     ["Masters to stay", list(begin?.stays)],
     ...(begin?.nodes === undefined ? [] : [["Nodes to retire", list(begin.nodes)] as const]),

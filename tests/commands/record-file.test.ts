@@ -27,7 +27,7 @@ test("a retirement is found behind more nightly backups than fit into memory", (
     assert.equal(ran.status, 0, ran.stderr);
     return ran.stdout;
   };
-  assert.match(record("120000"), /^who +ops@vm[^]*^leaves +m3$/m);
+  assert.match(record("120000"), /^who +ops@vm[^]*^retired +m3$/m);
   assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*no seal is broken/);
   assert.match(record(), /^449 earlier runs[^]* 1 +35 +done\n$/);
 });

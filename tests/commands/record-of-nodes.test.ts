@@ -1,4 +1,4 @@
-/** The record names the nodes that a run retires. */
+/** The record names the nodes that a run retires, and its other changes. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { recordHtml } from "../../commands/documents/record-html.ts";
@@ -26,7 +26,7 @@ it("in the table, the story and the page; a run without any says nothing of node
   const { runs } = readRecord(lines);
   assert.match(runTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
   const [old, story] = runs.map((run) => [...runStory(run, false, false)].join("\n"));
-  assert.match(story ?? "", /^leaves +n-1\nas nodes +n-1$/m);
+  assert.match(story ?? "", /^retired +n-1\nas nodes +n-1$/m);
   assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
   assert.match(pageOf(lines), /<h1>Retirement of the node n-1<\/h1>/);
 });
@@ -43,4 +43,26 @@ it("many make a short title and a whole list, and fit a journal's line", () => {
 it("an unfinished run is an earlier attempt only if it was about one of the same nodes", () => {
   const lines = [begin("a", ["n-9"]), begin("b", ["n-1", "n-2"]), begin("c", ["n-2"])].map(recordLineOf);
   assert.deepEqual(pageOf(lines).match(/(?<=<h2>Run )\w/g), ["b", "c"]);
+});
+
+it("every kind of change is listed, in the table, the story and the page", () => {
+  const subject = { leaves: ["m-1"], members: ["m-2"], returns: ["m-3"], joins: ["m-4"], adopts: ["m-5"] };
+  const lines = [recordLineOf({ ...begin("a"), ...subject })];
+  const { runs } = readRecord(lines);
+  const changes = ["retired: m-1", "member removed: m-2", "returned: m-3", "member rejoined: m-4", "adopted: m-5"];
+  assert.ok(runTable(runs, () => false)[1]?.includes(changes.join("; ")));
+  const story = runs.flatMap((run) => [...runStory(run, false, false)]).map((line) => line.replace(/ {2,}/, ": "));
+  for (const change of changes) assert.ok(story.includes(change), change);
+  const page = pageOf(lines);
+  assert.match(
+    page,
+    /<h1>Retirement of m-1, the etcd member of m-2; return of m-3, the etcd member of m-4; adoption of m-5</,
+  );
+  assert.match(page, /Member rejoined<\/th>\s*<td>m-4</);
+});
+
+it("a journal's shortened line still has the members that rejoin and the masters that are adopted", () => {
+  const names = Array.from({ length: 80 }, (_, n) => `node-${n}.example.com`);
+  const { runs } = readRecord([journalLineOf({ ...begin("a", names), ...{ joins: ["m-4"], adopts: ["m-5"] } })]);
+  assert.deepEqual([runs[0]?.begin?.joins, runs[0]?.begin?.adopts], [["m-4"], ["m-5"]]);
 });

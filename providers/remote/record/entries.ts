@@ -38,6 +38,10 @@ export interface RunBegins {
   readonly nodes?: readonly string[];
   /** Names of retired masters that come back; absent: none. */
   readonly returns?: readonly string[];
+  /** Names of masters whose etcd members rejoin; absent: none, or an earlier release wrote the line. */
+  readonly joins?: readonly string[];
+  /** Names of masters that are adopted after a scale-up; absent: none, or an earlier release wrote the line. */
+  readonly adopts?: readonly string[];
   /** The run is one of the command `backup`, and does nothing else. */
   readonly only?: "backup";
 }

@@ -128,7 +128,7 @@ const isWhole = (fields: Readonly<Record<string, unknown>>): boolean =>
   );
 
 const numbers = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
-const lists = new Set(["leaves", "stays", "members", "nodes", "returns"]);
+const lists = new Set(["leaves", "stays", "members", "nodes", "returns", "joins", "adopts"]);
 const texts = new Set(
   `state resource does host title what command result outcome reason user sudo from machine
   program version plan after`.split(/\s+/),

@@ -34,6 +34,8 @@ export interface RunSubject {
   readonly members?: readonly string[];
   readonly nodes?: readonly string[];
   readonly returns?: readonly string[];
+  readonly joins?: readonly string[];
+  readonly adopts?: readonly string[];
   readonly only?: "backup";
 }
 

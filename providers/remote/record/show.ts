@@ -30,22 +30,33 @@ export function whoRan({ begin }: RunSummary): string {
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
 }
 
-/** Masters, hosts whose member of etcd leaves, and nodes. */
-export const whoLeaves = ({ begin }: Pick<RunSummary, "begin">): string[] => [
-  ...(begin?.leaves ?? []),
-  ...(begin?.members ?? []),
-  ...(begin?.nodes ?? []),
-];
+/** What a run set out to do, each with its hosts. How far it got is shown by its end. */
+export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: string; hosts: readonly string[] }[] {
+  const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [] } = begin ?? {};
+  return [
+    { what: "retired", hosts: [...leaves, ...nodes] },
+    { what: "member removed", hosts: members },
+    { what: "returned", hosts: returns },
+    { what: "member rejoined", hosts: joins },
+    { what: "adopted", hosts: adopts },
+  ].filter(({ hosts }) => hosts.length > 0);
+}
+
+function changesInShort(run: RunSummary): string {
+  if (run.begin?.only === "backup") return "– (backup)";
+  const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${namesInShort(hosts)}`);
+  return changes.length === 0 ? "–" : changes.join("; ");
+}
 
 /** One line a run, in their order. @param isAlive whether the process of a run is still there */
 export function runTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
-  const heads = ["run", "began (UTC)", "who", "program", "leaves", "steps", "commands", "end"];
+  const heads = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
   const rows = runs.map((run) => [
     run.run,
     time(run.begin?.at ?? run.last),
     whoRan(run),
     commit(run.begin?.program ?? "unknown"),
-    run.begin?.only === "backup" ? "– (backup)" : namesInShort(run.begin && whoLeaves(run)),
+    changesInShort(run),
     String(run.stepCount),
     String(run.commandCount),
     runEndInWords(run, isAlive(run)),
@@ -66,9 +77,8 @@ export function* runStory(run: RecordedRun, isAlive: boolean, whole: boolean): I
     ["program", shown(begin?.program ?? "unknown")],
     ...(begin?.stack === undefined ? [] : [["stack", shown(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", shown(begin.plan)]]),
-    ["leaves", shown(namesInShort(begin && whoLeaves({ begin })))],
+    ...changesOfRun(run).map(({ what, hosts }) => [what, shown(namesInShort(hosts))]),
     ...(begin?.nodes === undefined ? [] : [["as nodes", shown(firstOfList(begin.nodes, 10))]]),
-    ...(begin?.returns === undefined ? [] : [["comes back", shown(namesInShort(begin.returns))]]),
     ["stays", shown(namesInShort(begin?.stays))],
     [
       "end",

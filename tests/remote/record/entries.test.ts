@@ -156,10 +156,10 @@ describe("read back", () => {
   });
   it("the table says who, from where, by which program, and how it ended", () => {
     const [heads = "", row = ""] = runTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
-    assert.match(heads, /^run +began \(UTC\) +who +program +leaves +steps +commands +end$/);
+    assert.match(heads, /^run +began \(UTC\) +who +program +change +steps +commands +end$/);
     assert.match(
       row,
-      /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}master-3 +1 +1 +failed$/,
+      /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}retired: master-3 +1 +1 +failed$/,
     );
   });
   it("a run is told step by step, with its commands; nothing of it moves the cursor", () => {

@@ -6,10 +6,11 @@ import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTabl
 
 /** @param command does exactly this plan */
 export function planHtml(plan: PlanDocument, command: string): string {
-  const { title, standing, parts, seconds, made } = plan;
+  const { title, warnings = [], standing, parts, seconds, made } = plan;
   const about =
     parts.length === 0 ? emptyMarkup : html`<br />About ${formatDuration(seconds, "estimate")}${wayBackIn(plan)}.`;
   const body = html`<h1>${title}</h1>
+    ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${warning}</p>`)}
     <p>${standing}${about}</p>
     <p>Plan <code>${plan.plan}</code>, made <time datetime="${made}">${minuteInUtc(made)}</time></p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}

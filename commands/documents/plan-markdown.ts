@@ -23,8 +23,9 @@ const list = (title: string, items: readonly string[]): string =>
 
 /** @param command does exactly this plan */
 export function planMarkdown(plan: PlanDocument, command: string): string {
-  const { title, standing, parts, seconds } = plan;
-  const head = `# ${escapeMarkdown(title)}\n\n${escapeMarkdown(standing)}\n`;
+  const { title, warnings = [], standing, parts, seconds } = plan;
+  const warned = warnings.map((warning) => `> **Warning:** ${escapeMarkdown(warning)}\n\n`).join("");
+  const head = `# ${escapeMarkdown(title)}\n\n${warned}${escapeMarkdown(standing)}\n`;
   const about = `\nAbout ${formatDuration(seconds, "estimate")}${wayBackIn(plan)}. Plan \`${plan.plan}\`.\n`;
   const below =
     list("Left to you", plan.leftToYou) + list("To know", plan.toKnow) + list("Risks that are accepted", plan.accepted);

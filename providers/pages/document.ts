@@ -46,6 +46,7 @@ export const planSchema = z
     plan: anyText.describe("Names the plan: equal as long as every file, command and host of it is"),
     made: anyText.describe("ISO 8601"),
     title: anyText,
+    warnings: anyTexts.optional().describe("Signs that the change may be a mistake"),
     standing: anyText,
     seconds: anySeconds,
     restoreFrom: z
@@ -78,13 +79,14 @@ export const wayBackIn = ({ goingBack }: PlanDocument): string => (goingBack ===
 
 export function planDocument(plan: Plan, made: Date): PlanDocument {
   const outline = outlineOf(plan);
-  const { title, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
+  const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
   const safe = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
   return {
     format: 1,
     plan: planHash(outline),
     made: made.toISOString(),
     title,
+    ...(warnings.length > 0 && { warnings: safe(warnings) }),
     standing,
     seconds: Math.round(seconds),
     ...(restoreFrom === undefined ? {} : { restoreFrom }),

@@ -7,9 +7,10 @@ import type { Step } from "../change/step.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { groupBy, sumOf } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
 import { hasRole, leavingMasters, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
-import { firstOfList } from "../text/quote.ts";
-import { standingAfter } from "./cluster-standing.ts";
+import { escapeControls, firstOfList } from "../text/quote.ts";
+import { nodesInChange, standingAfter } from "./cluster-standing.ts";
 import { countedNoun, shortNames } from "./layout.ts";
 
 /** What a resource does, for the page: a word or two, and on what. */
@@ -56,6 +57,8 @@ export interface OutlinePart {
 
 export interface Outline {
   readonly title: string;
+  /** Signs that the change may be a mistake. They come right below the title. */
+  readonly warnings: readonly string[];
   /** How masters and etcd stand, and how they will. */
   readonly standing: string;
   readonly parts: readonly OutlinePart[];
@@ -75,6 +78,7 @@ export function outlineOf(plan: Plan): Outline {
   const last = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
   return {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
+    warnings: parts.length === 0 ? [] : nodeWarnings(plan),
     standing: standingAfter(world, change, leaving),
     parts,
     seconds: sumOf(parts, ({ seconds }) => seconds) - secondsSideBySide(plan),
@@ -85,6 +89,15 @@ export function outlineOf(plan: Plan): Outline {
         ? []
         : change.settings.acknowledge,
   };
+}
+
+/** A lost indentation in the YAML deletes many lines at once. A small cluster is no exception: it has less to spare. */
+function nodeWarnings({ world, change }: Plan): string[] {
+  const { nodes, retired } = nodesInChange(world, change);
+  if (retired * 2 <= nodes) return [];
+  const share =
+    nodes === 1 ? "the only Node that is not a master" : `${retired} of the ${nodes} Nodes that are not masters`;
+  return [`This change retires ${share}. If that is not intended, check the indentation in openshift-masters:nodes.`];
 }
 
 function howToGoBack({ world, change }: Plan, leaving: readonly string[]): string {
@@ -157,11 +170,26 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   return "Mend what is not as it was left";
 }
 
+/** A headline lists at most so many nodes, in so many characters. */
+const mostNodesListed = 40;
+const longestNodeList = 450;
+
+/** Nodes with another name than their lines come first, since a stale line may refer to a Node that nobody meant. */
 function nodesHeadline(change: Change): string[] {
-  const [name, ...more] = leavingNodeNames(change);
-  if (name === undefined) return [];
-  if (more.length === 0) return [`Retire the node ${name} (${change.leavingNodes?.[name]?.address ?? ""})`];
-  return [`Retire ${more.length + 1} nodes: ${firstOfList(hostsInBrief([name, ...more], change).split(", "), 40)}`];
+  const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
+  const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
+  const nodeOf = (name: string): string => `Node ${escapeControls(nodeNameOf(name, change))}`;
+  const [only] = names;
+  if (only === undefined) return [];
+  if (names.length === 1) {
+    const address = change.leavingNodes?.[only]?.address ?? "";
+    return [`Retire the node ${only} (${address})${isRenamed(only) ? `, which is the ${nodeOf(only)}` : ""}`];
+  }
+  const short = hostsInBrief(names, change).split(", ");
+  const items = names.map((name, at) => `${short[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
+  let most = mostNodesListed;
+  while (most > 1 && firstOfList(items, most).length > longestNodeList) most -= 1;
+  return [`Retire ${names.length} nodes: ${firstOfList(items, most)}`];
 }
 
 function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {

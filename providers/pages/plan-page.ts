@@ -7,9 +7,12 @@ const numberWidth = 4;
 const whatWidth = 14;
 const timeWidth = 8;
 
+const hanging = (text: string): string[] =>
+  wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
+
 /** At most 40 lines of 80 columns. @param footer the page's last line */
 export function planPage(plan: Plan, footer?: string): string {
-  const { title, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
+  const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left } = plan;
   if (parts.length === 0)
     return [
@@ -17,15 +20,16 @@ export function planPage(plan: Plan, footer?: string): string {
       ...labelledItems("left to you", left.slice(0, 4), 4),
       ...labelledItems("to know", notes.slice(0, 4), 4),
     ].join("\n");
-  const table = parts.flatMap(({ brief, seconds }, at) => {
-    const width = pageColumns - numberWidth - whatWidth - timeWidth;
-    const on = firstLines(wrapText(brief.on, width), 2, width);
-    return on.map((text, row) =>
-      row === 0
-        ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
-        : `${" ".repeat(numberWidth + whatWidth)}${text}`,
-    );
-  });
+  const tableOf = (rows: number): string[] =>
+    parts.flatMap(({ brief, seconds }, at) => {
+      const width = pageColumns - numberWidth - whatWidth - timeWidth;
+      const on = firstLines(wrapText(brief.on, width), rows, width);
+      return on.map((text, row) =>
+        row === 0
+          ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
+          : `${" ".repeat(numberWidth + whatWidth)}${text}`,
+      );
+    });
   const below = (most: number): string[] => [
     ...labelledItems("accepted", accepted.length === 0 ? [] : [accepted.join(", ")], most),
     ...labelledItems("left to you", left, most),
@@ -33,13 +37,16 @@ export function planPage(plan: Plan, footer?: string): string {
   ];
   const vital = [...labelledItems("never", neverAgain(plan)), ...labelledItems("room", plan.room ?? [], 4)];
   const head = [
-    ...wrapText(title, pageColumns).map((line, at) => (at === 0 ? line : `  ${line}`)),
+    ...hanging(title),
+    ...warnings.flatMap((warning) => ["", ...hanging(`Warning: ${warning}`)]),
     "",
     ...(plan.change.leavingNodes ? wrapText(standing, pageColumns - 4) : [standing]).map((line) => `    ${line}`),
     `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];
-  const room = 35 - head.length - table.length - vital.length;
+  const roomBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - vital.length;
+  const table = roomBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
+  const room = roomBelow(table);
   // as much of each as there is room for
   const all = [Infinity, 4, 3, 2].map(below).find((lines) => lines.length <= room) ?? below(1);
   const rest = all.length > room ? [...all.slice(0, Math.max(0, room - 1)), "                  …"] : all;

@@ -6,7 +6,7 @@ import { killAt } from "../../simulator/interruption.ts";
 import { terminate } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { afterEachKill, assertNoAction, masterName, nodeName, quickUp } from "./support.ts";
+import { afterEachKill, assertNoAction, masterName, nodeName, oneLineOf, quickUp } from "./support.ts";
 
 const [m1, m3, node1] = [masterName(1), masterName(3), nodeName(1)];
 const adopted = (): Promise<Stack> =>
@@ -77,4 +77,16 @@ describe("[etcd] follows the member of a master that comes back", () => {
         await assertNoAction(stack);
       });
     });
+});
+
+it("the plan warns when every node's line is gone, and names a Node that has another name than its line", async () => {
+  const stack = await adopted();
+  const { address } = stack.cluster.machine(node1);
+  const others = stack.deleteLine(node1).config.nodes;
+  await quickUp(stack.configure({ nodes: { ...others, worker: { address } } }));
+  const { plan } = await stack.configure({ nodes: {} }).up();
+  assert.match(
+    oneLineOf(plan),
+    /^Retire 2 nodes: worker \(Node node-1\.example\.com\), node-0 Warning: .* 2 of the 2 Nodes/,
+  );
 });

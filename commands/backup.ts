@@ -6,13 +6,14 @@ import type { Change, World } from "../providers/change/world.ts";
 import { planSnapshot } from "../providers/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/etcd-snapshot/resource.ts";
 import { type StepProgress, carryOutSteps } from "../providers/lifecycle/apply-carry-out.ts";
-import { changeFromInputs } from "../providers/lifecycle/change-from-inputs.ts";
+import { changeOf } from "../providers/ledger/change.ts";
+import { emptyLedger } from "../providers/ledger/ledger.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { hostsInService } from "../providers/master-backup/in-service.ts";
 import { planBackups } from "../providers/master-backup/plan.ts";
 import { masterBackup } from "../providers/master-backup/resource.ts";
-import { addressesOf, stayingMasters } from "../providers/openshift/host/roles.ts";
+import { stayingMasters } from "../providers/openshift/host/roles.ts";
 import { countedNoun } from "../providers/pages/layout.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { showProgress, withProgress } from "../tools/say.ts";
@@ -76,8 +77,7 @@ async function takeSet(session: Session, say: (text: string) => void): Promise<{
 }
 
 async function lookAtDeclared(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {
-  const inputs = { masters: addressesOf(session.settings.masters) };
-  const { world, change } = await session.look(changeFromInputs(masterBackup, session.settings, inputs));
+  const { world, change } = await session.look(changeOf(emptyLedger, session.settings));
   return { world, ...hostsInService(world, change) };
 }
 

@@ -1,5 +1,4 @@
 /** What `npm run pulumi` adds to the words of its user, so that the screen and the history can be read. */
-import { firstOfList } from "../providers/text/quote.ts";
 
 const updateVerbs = ["up", "update", "preview", "pre", "refresh", "destroy"];
 /** Options whose value is a word of its own. */
@@ -61,31 +60,4 @@ export function readableWords(words: readonly string[], message?: string): strin
     ? []
     : ["--suppress-outputs", ...(message === undefined ? [] : ["--message", message])];
   return [...words.slice(0, at + 1), ...forPeople, ...runsProgram(words, verb), ...words.slice(at + 1)];
-}
-
-/**
- * The message of an update for `pulumi stack history`. `before` and `retired` are outputs of the last one, if any.
- * @param risks those that are acknowledged now
- * @param nodes those that it retires
- */
-export function messageFor(
-  before: readonly string[] | undefined,
-  now: readonly string[],
-  retired: object = {},
-  risks: readonly string[] = [],
-  nodes: readonly string[] = [],
-): string {
-  if (before === undefined) return `adopt ${now.length} ${now.length === 1 ? "master" : "masters"}`;
-  const joined = now.filter((name) => !before.includes(name));
-  const parts = Object.entries({
-    adopt: joined.filter((name) => !(name in retired)),
-    "bring back": joined.filter((name) => name in retired),
-    retire: before.filter((name) => !now.includes(name)),
-  }).flatMap(([verb, names]) => (names.length === 0 ? [] : `${verb} ${names.join(", ")}`));
-  const renewed = now.filter((name) => risks.some((risk) => risk.startsWith(`machine-changed:${name}:`)));
-  if (parts.length === 0 && renewed.length > 0)
-    parts.push(`keep the masters, with a new machine for ${renewed.join(", ")}`);
-  if (nodes.length > 0)
-    parts.push(`retire ${nodes.length === 1 ? "the node" : `${nodes.length} nodes:`} ${firstOfList(nodes, 10)}`);
-  return parts.length > 0 ? parts.join("; ") : "keep the masters as they are";
 }

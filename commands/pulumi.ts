@@ -6,7 +6,7 @@ import { askPulumi, pulumiProgram } from "../tools/engine.ts";
 import { main } from "../tools/say.ts";
 import { type CommandName, helpOf, helpOfPulumi, withManualLine } from "./help.ts";
 import { workingFolder } from "./project.ts";
-import { fromVerb, messageFor, readableWords, stackWords, wantsHelp, wantsMessage } from "./pulumi-words.ts";
+import { fromVerb, readableWords, stackWords, wantsHelp, wantsMessage } from "./pulumi-words.ts";
 
 /** Replaces this process by pulumi; where that is not possible, runs it and returns its exit status. */
 export async function pulumiCommand(words: readonly string[]): Promise<number> {
@@ -70,24 +70,8 @@ async function messageOfRun(words: readonly string[]): Promise<string | undefine
     JSON.parse(await askPulumi([...more, ...stackWords(words)]));
   const file = /--config-file[ =](\S+)/.exec(words.join(" "))?.[1];
   const config = file === undefined ? [] : ["--config-file", file];
-  const retiredNodes = async (): Promise<string[]> => {
-    const { value } = (await ask("config", "get", "openshift-masters:retireNodes", "--json", ...config)) as {
-      value?: string;
-    };
-    return value === "true" ? (await import("./nodes-to-retire.ts")).nodesToRetire(ask, config) : [];
-  };
   try {
-    const [before, masters, risks, nodes] = (await Promise.all([
-      ask("stack", "output", "--json"),
-      ask("config", "get", "openshift-masters:masters", "--json", ...config),
-      // these keys are optional
-      ask("config", "get", "openshift-masters:acknowledge", "--json", ...config).catch(() => ({})),
-      retiredNodes().catch(() => []),
-    ])) as [{ masters?: string[]; retired?: object }, { objectValue?: object }, { objectValue?: string[] }, string[]];
-    return (
-      masters.objectValue &&
-      messageFor(before.masters, Object.keys(masters.objectValue), before.retired, risks.objectValue, nodes)
-    );
+    return await (await import("./history-message.ts")).historyMessage(ask, config);
   } catch {
     return undefined;
   }

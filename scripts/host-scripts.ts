@@ -57,6 +57,7 @@ import { credentialTable } from "../providers/retirement-report/credential-table
 import { destroyFilesScript, hashedFilesScript } from "../providers/retirement-report/destroy-script.ts";
 import { credentialsScript } from "../providers/retirement-report/find-credentials.ts";
 import { clusterLeftoversScript } from "../providers/retirement-report/leftovers/cluster.ts";
+import { recordEndScript } from "../providers/ledger/apply-end.ts";
 import { hostLeftoversScript } from "../providers/retirement-report/leftovers/host-files.ts";
 import { hostPatterns } from "../providers/retirement-report/leftovers/words.ts";
 import { endpointScript, leaseScript } from "../providers/service-endpoints/apply.ts";
@@ -99,6 +100,7 @@ export const hostScripts = (): Record<string, string> => ({
     names: [sampleHost],
   }),
   budgetProbe: budgetProbe([sampleHost], true),
+  recordEndScript: recordEndScript(["20260101-120000-abcdef-123456"]),
   surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
   clusterProbe: clusterProbe([sampleHost, "a", "b", "c", "d"]),

@@ -1,23 +1,22 @@
 /**
- * `npm run simulate -- [--from SEED] [--seconds N] [--all]` searches for stories that break an invariant, and prints the
- * shortest one of each class that is not known yet. `--seed SEED` prints one story.
+ * `npm run simulate -- [--from SEED] [--seconds N]` searches for stories that break an invariant, and prints the
+ * shortest one of each class. `--seed SEED` prints one story.
  */
 import { parseArgs } from "node:util";
-import { knownViolations } from "../simulator/search/known-violations.ts";
 import { describeFinding, searchStories, storyOfSeed } from "../simulator/search/search.ts";
 import { playStory } from "../simulator/search/story.ts";
 import { Failed } from "../tools/needs.ts";
 import { main } from "../tools/say.ts";
 
-const usage = "usage: npm run simulate -- [--from SEED] [--seconds N] [--all] | --seed SEED";
+const usage = "usage: npm run simulate -- [--from SEED] [--seconds N] | --seed SEED";
 
-function parseOptions(): { from: number; seconds: number; seed: number | undefined; all: boolean } {
+function parseOptions(): { from: number; seconds: number; seed: number | undefined } {
   const text = { type: "string" } as const;
   try {
-    const { values } = parseArgs({ options: { from: text, seconds: text, seed: text, all: { type: "boolean" } } });
-    const { from = "1", seconds = "60", seed, all = false } = values;
+    const { values } = parseArgs({ options: { from: text, seconds: text, seed: text } });
+    const { from = "1", seconds = "60", seed } = values;
     if ([from, seconds, seed ?? "0"].every((value) => /^\d{1,9}$/.test(value)))
-      return { from: Number(from), seconds: Number(seconds), seed: seed === undefined ? undefined : Number(seed), all };
+      return { from: Number(from), seconds: Number(seconds), seed: seed === undefined ? undefined : Number(seed) };
   } catch {
     // an unknown option gets the same message as a wrong number
   }
@@ -25,20 +24,16 @@ function parseOptions(): { from: number; seconds: number; seed: number | undefin
 }
 
 await main(async () => {
-  const { from, seconds, seed, all } = parseOptions();
+  const { from, seconds, seed } = parseOptions();
   if (seed !== undefined) {
     const { lines, violation } = await playStory(storyOfSeed(seed));
     console.log(lines.join("\n"));
     return violation === undefined ? 0 : 1;
   }
   const { stories, runs, found } = await searchStories({ firstSeed: from, seconds });
-  const isNew = (name: string): boolean => !(name in knownViolations);
-  for (const [name, [first = from]] of found)
-    if (all || isNew(name)) console.log(`${await describeFinding(first, name)}\n`);
+  for (const [name, [first = from]] of found) console.log(`${await describeFinding(first, name)}\n`);
   console.log(`${stories} stories with ${runs} runs, from seed ${from}`);
   for (const [name, seeds] of [...found].sort())
-    console.log(
-      `${String(seeds.length).padStart(5)} ${isNew(name) ? "NEW  " : "known"} ${name} (seeds ${seeds.slice(0, 4).join(", ")})`,
-    );
-  return [...found.keys()].some(isNew) ? 1 : 0;
+    console.log(`${String(seeds.length).padStart(5)} ${name} (seeds ${seeds.slice(0, 4).join(", ")})`);
+  return found.size > 0 ? 1 : 0;
 });

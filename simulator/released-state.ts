@@ -1,22 +1,81 @@
-/** Today's state as the first releases would have written it. */
+/** Today's state as earlier releases would have written it. */
 import { filterKeys, mapValues } from "../providers/collections.ts";
-import type { Properties } from "../providers/lifecycle/provider.ts";
+import {
+  type Ledger,
+  type Operation,
+  fieldOf,
+  isReturn,
+  isUnfinished,
+  operationsOn,
+  removalsOn,
+} from "../providers/ledger/ledger.ts";
+import { type Properties, hideProperties } from "../providers/lifecycle/provider.ts";
+import { addressesOf } from "../providers/openshift/host/roles.ts";
 import type { StackState } from "./engine.ts";
 
+const mapProperties = (state: StackState, change: (properties: Properties) => Properties): StackState => ({
+  ...state,
+  resources: mapValues(state.resources, ({ inputs, outputs }) => ({
+    inputs: change(inputs),
+    outputs: change(outputs),
+  })),
+});
+
 /** The state without these inputs and outputs, whether or not they are stored with `__` in front. */
-export function withoutProperties(state: StackState, keys: readonly string[]): StackState {
-  const without = (properties: Properties): Properties =>
-    filterKeys(properties, (key) => !keys.includes(key.replace(/^__/, "")));
-  const resources = mapValues(state.resources, ({ inputs, outputs }) => ({
-    inputs: without(inputs),
-    outputs: without(outputs),
-  }));
-  return { ...state, resources };
+export const withoutProperties = (state: StackState, keys: readonly string[]): StackState =>
+  mapProperties(state, (properties) => filterKeys(properties, (key) => !keys.includes(key.replace(/^__/, ""))));
+
+function keysOfFormat2(ledger: Ledger): Properties {
+  const [masters, retired] = [operationsOn(ledger, "master"), removalsOn(ledger, "master")];
+  const unfinished = <T extends Operation>(some: Readonly<Record<string, T>>): Record<string, T> =>
+    filterKeys(some, (_name, operation) => isUnfinished(operation));
+  const returns = mapValues(masters, (operation) => (isReturn(operation) ? operation : undefined));
+  const adoptions = filterKeys(masters, (name) => !(name in retired || name in returns));
+  const nodes = operationsOn(ledger, "node");
+  const isJudge = Object.keys(fieldOf(ledger, "identity")).length > 0;
+  const ofPreflight = {
+    known: mapValues(fieldOf(ledger, "identity"), (identity, name) => {
+      const { left, marks } = retired[name] ?? {};
+      return { ...identity, left, marks };
+    }),
+    begun: addressesOf(unfinished(retired)),
+    begunMembers: Object.keys(unfinished(operationsOn(ledger, "etcd"))),
+    begunAdoptions: Object.keys(unfinished(adoptions)),
+    begunReturns: mapValues(
+      unfinished(returns),
+      ({ address, roles, left, wasOut, machine, marks, lostMember, source }) => ({
+        ...{ address, roles, left, wasOut, machine, marks, lostMember },
+        ...(source === "archive" && { anew: true }),
+      }),
+    ),
+    knownNodes: filterKeys(fieldOf(ledger, "node"), (name) => !(name in nodes)),
+  };
+  return {
+    ...(isJudge && ofPreflight),
+    called: fieldOf(ledger, "names"),
+    logIns: fieldOf(ledger, "logIn"),
+    retired: addressesOf(retired),
+    membersOut: mapValues(removalsOn(ledger, "etcd"), ({ address, roles }) => ({ address, roles })),
+    joining: Object.keys(
+      filterKeys(operationsOn(ledger, "etcd"), (_name, { direction, state }) => direction === "in" && state === "open"),
+    ),
+    adopting: Object.keys(filterKeys(adoptions, (_name, { state }) => state === "open")),
+    lastReturn: mapValues(returns, ({ left }) => left),
+    nodesOut: filterKeys(fieldOf(ledger, "node"), (name) => name in nodes && nodes[name]?.state !== "superseded"),
+  };
 }
+
+/** As commit b761816e stores it: separate keys for each kind of operation, and no record of an end. */
+export const asFormat2 = (state: StackState): StackState =>
+  mapProperties(state, ({ __ledger: ledger, ...others }) => {
+    const keys =
+      ledger === undefined ? {} : (JSON.parse(JSON.stringify(keysOfFormat2(ledger as Ledger))) as Properties);
+    return { ...others, ...hideProperties(keys, Object.keys(keys)) };
+  });
 
 /** Commits 3785390 and ede7d90 stored everybody who ever left, but not who is still leaving, nor when Nodes were created. */
 export function asFirstRelease(state: StackState): StackState {
-  const text = JSON.stringify(withoutProperties(state, ["leaving", "begun", "due"]), (key, value: unknown) =>
+  const text = JSON.stringify(withoutProperties(asFormat2(state), ["begun", "due"]), (key, value: unknown) =>
     key === "node" && typeof value === "string" && /^\d+$/.test(value) ? undefined : value,
   );
   return JSON.parse(text) as StackState;

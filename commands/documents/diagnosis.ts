@@ -4,7 +4,8 @@ import { lastDrillsSchema } from "../../providers/backup-drill/look-drills.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { filterKeys } from "../../providers/collections.ts";
-import { changeFromInputs } from "../../providers/lifecycle/change-from-inputs.ts";
+import { changeOf, withRetirements } from "../../providers/ledger/change.ts";
+import { emptyLedger } from "../../providers/ledger/ledger.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
@@ -12,7 +13,6 @@ import { addressesOf, allWithRole } from "../../providers/openshift/host/roles.t
 import { etcdNow, standingNow } from "../../providers/pages/cluster-standing.ts";
 import { outlineOf } from "../../providers/pages/outline.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
-import { preflight } from "../../providers/preflight/resource.ts";
 import type { Settings } from "../../providers/settings.ts";
 import { acknowledgeLine, missingRisks, refusalTexts, unlessRefused } from "../../providers/text/refusal.ts";
 
@@ -57,8 +57,8 @@ export type RetirementAnswer = z.infer<typeof answerSchema>;
 /** The change that retires one master of the configuration. */
 export function retirementOf(name: string, settings: Settings): Change {
   const masters = filterKeys(settings.masters, (other) => other !== name);
-  const [news, olds] = [{ masters: addressesOf(masters) }, { masters: addressesOf(settings.masters) }];
-  return changeFromInputs(preflight, { ...settings, masters }, news, olds);
+  const leaving = filterKeys(addressesOf(settings.masters), (other) => other === name);
+  return changeOf(withRetirements(emptyLedger, leaving), { ...settings, masters });
 }
 
 /** Could this master be retired? It is judged again with its risks accepted: what is left has to be mended. */

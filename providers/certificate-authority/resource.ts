@@ -17,6 +17,7 @@ export const certificateAuthority = {
   name: "certificate-authority",
   outputs: ["certificateAuthorities"],
   list: "masters",
+  asks: ["holderArchives"],
   plan: (world, change) => {
     const handOvers = planAuthority(world, change);
     return [...handOvers, ...planHolderBackups(world, change, handOvers)];

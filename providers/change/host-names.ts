@@ -1,5 +1,4 @@
 /** Who is who: a master has one name in the configuration, and others in the cluster, in etcd and for itself. */
-import { z } from "zod";
 import { mapValues } from "../collections.ts";
 import type { ClusterFacts, ClusterNode } from "../openshift/cluster/facts.ts";
 import { addressMatcher, canonicalAddress } from "../openshift/host/addresses.ts";
@@ -22,19 +21,7 @@ import {
 } from "../openshift/host/roles.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { withNamesOfNodes } from "./nodes.ts";
-import { parseStored } from "./stored-values.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
-
-const namesSchema = z.object({
-  node: z.string().optional(),
-  others: z.array(z.string()).default([]),
-  apiPort: z.number().optional(),
-});
-const mapSchema = z.record(z.string(), z.unknown());
-
-/** The hosts' other names, as an earlier check has stored them; an invalid entry counts as none. */
-export const rememberedHostNames = (value: unknown): Record<string, HostNames> =>
-  mapValues(parseStored(mapSchema, value) ?? {}, (names) => parseStored(namesSchema, names) as HostNames | undefined);
 
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 

@@ -1,12 +1,14 @@
 /** Facts that earlier resources of a run hand to later ones. Outputs cannot carry them: a preview has none. */
 import type { ClusterBefore } from "../openshift/cluster/before.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
-import type { Departures } from "../preflight/list-of-masters/departures.ts";
+import type { Decision } from "../preflight/decision.ts";
 import type { RememberedHosts } from "./world.ts";
 
 export interface LearntFacts {
-  /** Who leaves; undefined until Preflight has judged it. */
-  readonly departures: Departures | undefined;
+  /** Undefined until Preflight has decided. */
+  readonly decision: Decision | undefined;
+  /** A resource has left a host behind for the next run. */
+  readonly hasLeftBehind: boolean;
   /** Who the hosts were at the last `up`. */
   readonly known: RememberedHosts;
   /** Where server lines stand or stood, for each load balancer. */
@@ -20,7 +22,8 @@ export interface LearntFacts {
 }
 
 export const nothingLearnt: LearntFacts = {
-  departures: undefined,
+  decision: undefined,
+  hasLeftBehind: false,
   known: {},
   lines: {},
   before: { pods: {} },

@@ -1,8 +1,6 @@
 /** A host's own SSH settings: declared on its line, or remembered after the line was deleted. */
-import { z } from "zod";
 import { filterKeys } from "../collections.ts";
 import { type LogInSettings, type Settings, logInFields } from "../settings.ts";
-import { parseStored } from "./stored-values.ts";
 
 export type LogIns = Readonly<Record<string, LogInSettings>>;
 
@@ -12,9 +10,3 @@ export function ownLogInOf({ masters, loadBalancers, nodes, etcd }: Settings, na
   const logIn = filterKeys({ ...entry }, (key) => key in logInFields);
   return Object.keys(logIn).length === 0 ? undefined : logIn;
 }
-
-const logInsSchema = z.record(z.string(), z.object(logInFields));
-
-/** Reads log-ins from a state's inputs; an invalid value counts as none. */
-export const rememberedLogIns = (value: unknown): Record<string, LogInSettings> =>
-  parseStored(logInsSchema, value) ?? {};

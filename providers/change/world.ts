@@ -1,5 +1,6 @@
 /** The facts and the wanted change: all that a plan may know. */
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
+import type { Identity } from "../ledger/ledger.ts";
 import type { ReturnFacts } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
@@ -24,7 +25,7 @@ import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { Leftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { Settings } from "../settings.ts";
 import type { LogIns } from "./log-ins.ts";
-import { isLeavingNode, type RememberedNodes } from "./nodes.ts";
+import { isLeavingNode, type NodeBindings } from "./nodes.ts";
 import type { Step } from "./step.ts";
 import type { UndeclaredFacts } from "./undeclared-facts.ts";
 
@@ -70,9 +71,20 @@ export interface LocalFacts {
   readonly drillFlaw?: string;
 }
 
-/** Facts that are only read for resources that ask for them. Asking for `nodes` only renews them. */
+/** Facts that are only read for resources that ask for them. `allNodes` visits the nodes in any case; `nodes` only renews their facts. */
 export type ExtraFacts =
-  "leftovers" | "budgets" | "volumes" | "room" | "survey" | "nodes" | "ansible" | "git" | "undeclared" | "forReturn";
+  | "leftovers"
+  | "budgets"
+  | "volumes"
+  | "room"
+  | "survey"
+  | "nodes"
+  | "allNodes"
+  | "holderArchives"
+  | "ansible"
+  | "git"
+  | "undeclared"
+  | "forReturn";
 
 /** What is wanted: these hosts stay, those leave (or have left). */
 export interface Change extends KnownHosts {
@@ -82,9 +94,11 @@ export interface Change extends KnownHosts {
   readonly membersOut?: ClusterHosts;
   readonly returns?: ReturningMasters;
   /** Who the nodes are that leave now or left earlier. */
-  readonly nodesOut?: RememberedNodes;
+  readonly nodesOut?: NodeBindings;
   /** Newly declared masters that stay and work, and that their scale-up has left out of pools or lists. */
   readonly adopts?: readonly string[];
+  /** The ids of the operations that this change works on. */
+  readonly finishes?: readonly string[];
   readonly settings: Settings;
   /** The hosts' own SSH settings, those of retired hosts included. */
   readonly logIns?: LogIns;
@@ -145,17 +159,5 @@ export const isBeyondDraining = (name: string, world: World, change: Change): bo
 /** The risk that lets a run go on without a member that is to stay. */
 export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
-/** Who a host was at the last `up`, as the state remembers it. */
-export interface RememberedHost {
-  /** From /etc/machine-id, hexadecimal; absent if it was never read. */
-  readonly machine?: string;
-  /** Its etcd member's id, hexadecimal; absent if it never had one. */
-  readonly member?: string;
-  /** When its Node was created, in seconds since the epoch; absent in states of the first releases. */
-  readonly node?: string;
-  /** When its retirement began, in seconds since the epoch; absent in states of earlier releases. */
-  readonly left?: string;
-  /** Of its Node, when its retirement began; absent in states of earlier releases. */
-  readonly marks?: NodeMarks;
-}
-export type RememberedHosts = Readonly<Record<string, RememberedHost>>;
+/** Who the hosts were at the last `up`. */
+export type RememberedHosts = Readonly<Record<string, Identity>>;

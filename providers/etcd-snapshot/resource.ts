@@ -7,7 +7,7 @@ import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } f
 import { lostBackups } from "../archive/remote/local-archive.ts";
 import { pruneStep } from "../archive/retention.ts";
 import { applyDrill } from "../backup-drill/apply.ts";
-import { membersInInputs } from "../change/member-inputs.ts";
+import { removedHostsIn } from "../ledger/parse.ts";
 import type { Step } from "../change/step.ts";
 import type { LocalProbes } from "../lifecycle/probes.ts";
 import type { Outputs, ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -21,7 +21,7 @@ import { planSnapshot } from "./plan.ts";
 const remedy = "`up` takes a fresh snapshot";
 
 function findLostConfigs(outputs: Outputs, probes: LocalProbes) {
-  const left = { ...(outputs["retired"] as object | undefined), ...membersInInputs(outputs).out };
+  const left = removedHostsIn(outputs);
   return findLostArchives(archiveRecordsIn(outputs["configs"]), left, remedy, probes);
 }
 

@@ -24,8 +24,8 @@ export const flannelNetwork = {
   asks: ["nodes"],
   planIn: planFlannelIn,
   plan: planFlannel,
-  refuses: ({ settings }, olds, { departures }) =>
-    departures?.nodes?.isFirst === true ? refuseUnlearntNodes((olds["nodes"] ?? {}) as HostAddresses, settings) : [],
+  refuses: ({ settings }, olds, { decision }) =>
+    decision?.knewNodes === false ? refuseUnlearntNodes((olds["nodes"] ?? {}) as HostAddresses, settings) : [],
   brief: (steps) => ({
     what: "flannel",
     on: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,

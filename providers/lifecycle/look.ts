@@ -4,6 +4,7 @@ import { askAnsible } from "../ansible-inventory/look-ansible-check.ts";
 import { defaultInventory } from "../ansible-inventory/look-default.ts";
 import { askWorkTree } from "../ansible-inventory/look-git.ts";
 import { missingMasters } from "../ansible-inventory/plan-return.ts";
+import { lookAtHolderArchives } from "../certificate-authority/look.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
@@ -47,8 +48,10 @@ const extras: Readonly<
   git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
   undeclared: lookAtUndeclared,
   forReturn: lookForReturn,
+  holderArchives: lookAtHolderArchives,
   // they are part of every look in which they matter; whoever asks for them wants to know how they are now
   nodes: () => Promise.resolve({}),
+  allNodes: () => Promise.resolve({}),
 };
 
 /** Seconds for which facts are reused, unless a step outdates them. */
@@ -253,7 +256,10 @@ export class CachedLooks {
     observed: Promise<Pick<World, "hosts">>,
   ): Promise<World["nodes"]> {
     const matter =
-      asks.includes("undeclared") || !isAtRest(change) || (!nobodyEverLeft(change) && usesFlannel(await observed));
+      asks.includes("allNodes") ||
+      asks.includes("undeclared") ||
+      !isAtRest(change) ||
+      (!nobodyEverLeft(change) && usesFlannel(await observed));
     return matter ? this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness) : {};
   }
 

@@ -1,37 +1,24 @@
 /** What the state keeps of a resource's update, whether it succeeded or failed. */
-import { memberKeys, membersInInputs, withMembers } from "../change/member-inputs.ts";
-import { isLeavingNode, leavingNodeNames, nodeKeys, nodesInInputs, withNodes } from "../change/nodes.ts";
-import { returnKeys } from "../change/returns.ts";
+import { isLeavingNode, leavingNodeNames } from "../change/nodes.ts";
 import { editsOfStep, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
-import { filterKeys, groupBy, sortedKeysJson, sumOf } from "../collections.ts";
+import { filterKeys, groupBy, sumOf } from "../collections.ts";
+import { olderKeys } from "../ledger/migrate.ts";
 import { retiringHosts } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
-import { textMapIn } from "./change-from-inputs.ts";
+import { textMapIn } from "./inputs.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 
 /** Up to so many hosts, commands are counted for each. */
 const mostNamed = 20;
 
-/** Inputs that `check` adds about its plan and the leaving hosts. Only the first releases wrote `unfinished`. */
-export const leavingKeys = [
-  "called",
-  "logIns",
-  "retired",
-  "leaving",
-  "begun",
-  "due",
-  "unfinished",
-  "files",
-  ...memberKeys,
-  ...returnKeys,
-  ...nodeKeys,
-] as const;
+/** Inputs that `check` adds about its plan and the hosts, in this release or an earlier one. */
+export const checkedKeys: readonly string[] = ["ledger", "due", "files", ...olderKeys];
 
 /** Outputs that every update writes anew. */
-const renewedKeys = new Set<string>([...leavingKeys, "notes", "pending", "unreachable", "record", "__provider"]);
+const renewedKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
 
 /** For each host that left: when, and the steps that were done. */
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
@@ -91,24 +78,23 @@ interface StoppedRun {
   readonly left: readonly Step[];
   readonly records: readonly { step: Step; record: object }[];
   readonly record: object;
+  /** The next check has to find that this resource has not had its turn yet. */
+  readonly keepsInputs: boolean;
 }
 
 /** The error for the engine. It keeps the old lists and the undone steps in the state for the next run's diff. */
 export function failureForEngine(
   kind: ResourceKind,
   text: string,
-  { news, olds, left, records, record }: StoppedRun,
+  { news, olds, left, records, record, keepsInputs }: StoppedRun,
 ): Error {
   const message = escapeControls(text, true);
   // a failed create leaves no resource behind: nothing is remembered, and the next run creates it again
   if (!(kind.list in olds)) return new Error(message);
-  // with properties the engine would store the new inputs, by which the next check takes these nodes for done
-  if (kind.retiresNodes === "until done" && sortedKeysJson(news["nodesOut"]) !== sortedKeysJson(olds["nodesOut"]))
-    return new Error(message);
+  // with properties, the engine would store the new inputs
+  if (keepsInputs) return new Error(message);
   const properties = {
-    ...withNodes(withMembers(keptOutputs(kind, news, olds), { out: membersInInputs(olds).out }), {
-      nodesOut: nodesInInputs(olds).nodesOut,
-    }),
+    ...keptOutputs(kind, news, olds),
     [kind.list]: olds[kind.list],
     ...kind.remember?.(records, olds),
     pending: left.length > 0 ? left.map(stepLabel) : [`prove ${kind.type}`],

@@ -7,33 +7,31 @@ import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
 import { changeToPlan } from "../change/declared-hosts.ts";
 import { joinJudgements, type Judgement } from "../change/judgement.ts";
-import { membersInInputs, withMembers } from "../change/member-inputs.ts";
-import { withNodes } from "../change/nodes.ts";
 import { isAtRest } from "../change/planner.ts";
-import { returnsInInputs, withReturns } from "../change/returns.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
+import { atRest, changeOf, withNamesOf } from "../ledger/change.ts";
+import {
+  type Ledger,
+  type ListedOperation,
+  fieldOf,
+  isReturn,
+  listOperations,
+  mustStartNothing,
+} from "../ledger/ledger.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
-import { noDepartures } from "../preflight/list-of-masters/departures.ts";
+import { noDecision } from "../preflight/decision.ts";
 import { withoutForeignMachines } from "../preflight/reaching-the-hosts/foreign-machines.ts";
 import { escapeControls } from "../text/quote.ts";
 import { manualLineOf, messageOf, Refusal, refusalTexts } from "../text/refusal.ts";
 import { type PlannedSteps, type StepProgress, clusterAfterFailure } from "./apply-carry-out.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
-import {
-  addressesOfInput,
-  changeFromInputs,
-  rememberedOfHosts,
-  resourceLabel,
-  textListIn,
-  textMapIn,
-  withoutHosts,
-} from "./change-from-inputs.ts";
+import { addressesOfInput, resourceLabel, textListIn, textMapIn, withoutHosts } from "./inputs.ts";
 import { requireWholeRun, waitingOrder } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import { Interrupted } from "./interruption.ts";
@@ -51,9 +49,9 @@ import {
   stepsInHand,
 } from "./outcome.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
+import { ledgerForResource, ledgerWithoutDecision, storedLedger, unseenOperations } from "./resource-ledger.ts";
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
-import { changeToCheck, plannedChange, rememberedLeaving } from "./who-leaves.ts";
 
 /** Seconds that Preflight waits for what may pass by itself. */
 const secondsToPass = 60;
@@ -106,22 +104,20 @@ export class Lifecycle {
     let inputs = news;
     try {
       if (kind.list in olds) session.learn(kind.learns?.(olds, session.learnt) ?? {});
-      const ask = async (): Promise<Change> => {
-        const { asked: wanted, departures } = await changeToCheck(kind, session, session.learnt.departures, olds, news);
-        session.learn({ departures });
-        return wanted;
-      };
-      const { world, change, judgement } = await this.#judged(ask, olds, news);
-      inputs = { ...news, ...rememberedLeaving(kind, session.learnt, change) };
+      const { ledger, world, change, judgement } = await this.#judged(
+        () => this.#ledgerToCheck(olds, news),
+        olds,
+        news,
+      );
       this.#pages.judged(this.#label(news), judgement);
       const changed = kind.judge === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
       const refusals = [...judgement.refusals, ...changed, ...(kind.refuses?.(change, olds, session.learnt) ?? [])];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.learn({ checked: [...session.learnt.checked, this.#label(news)] });
-      // a host that has left can no longer be asked for its other names
-      Object.assign(inputs, rememberedOfHosts(change, olds), kind.carry?.(world, change, news, olds));
+      inputs = { ...news, ...this.#stored(ledger, world, change), ...kind.carry?.(world, change, news, olds) };
       session.learn(kind.learns?.(inputs, session.learnt) ?? {});
-      const isDue = kind.always !== true || this.#isDue(olds, inputs);
+      if (this.#isLast && hasUnrecordedEnd(ledger) && !this.#isDue(olds, inputs)) inputs["due"] = ["record the end"];
+      const isDue = kind.always !== true || "due" in inputs || this.#isDue(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
@@ -142,6 +138,33 @@ export class Lifecycle {
     }
   }
 
+  /** Preflight decides; every other resource follows its decision. */
+  async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
+    const [kind, session] = [this.#kind, this.#session()];
+    if (kind.decide !== undefined) {
+      const decision = await kind.decide(session, olds);
+      session.learn({ decision, known: fieldOf(decision.ledger, "identity") });
+      return decision.ledger;
+    }
+    const { decision } = session.learnt;
+    if (decision === undefined) return ledgerWithoutDecision(kind, olds, news);
+    return ledgerForResource({ kind, decision, settings: session.settings, isLast: this.#isLast }, olds);
+  }
+
+  /** The ledger as an input, with what the hosts have shown. Preflight hands its own to the later resources. */
+  #stored(checked: Ledger, world: World, change: Change): Inputs {
+    const session = this.#session();
+    const { decision } = session.learnt;
+    const bound = decision && this.#kind.bind?.(world, change, decision);
+    const ledger = withNamesOf(bound ?? checked, change);
+    if (bound) session.learn({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
+    return Object.keys(ledger.hosts).length === 0 ? {} : { ledger };
+  }
+
+  #changeOf(ledger: Ledger, inputs: Inputs): Change {
+    return changeOf(ledger, this.#session().settings, addressesOfInput(inputs[this.#kind.list]));
+  }
+
   #plan(world: World, change: Change, inputs: Inputs): Step[] {
     return this.#kind.plan(world, changeToPlan(this.#kind, change), inputs);
   }
@@ -158,22 +181,22 @@ export class Lifecycle {
 
   /** Looks and judges; waits a while for refusals that may pass, such as an API that a killed run was restarting. */
   async #judged(
-    ask: () => Change | Promise<Change>,
+    ask: () => Ledger | Promise<Ledger>,
     olds: Inputs,
     news: Inputs,
-  ): Promise<{ asked: Change; world: World; change: Change; judgement: Judgement }> {
+  ): Promise<{ ledger: Ledger; world: World; change: Change; judgement: Judgement }> {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
-    const more = before === undefined && kind.departures !== undefined ? (["undeclared"] as const) : [];
+    const more = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
     const { clock } = this.#session().driver;
     const end = clock.now() + secondsToPass * 1000;
     for (let announced = false; ; announced = true) {
-      const wanted = await ask();
-      const { world, change } = await this.#look(wanted, more);
-      const judgement = this.#judgement(world, change, before, olds);
+      const ledger = await ask();
+      const { world, change } = await this.#look(this.#changeOf(ledger, news), more);
+      const judgement = this.#judgement(world, change, before);
       const refusals = [...judgement.refusals, ...judgement.passing];
       const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && clock.now() < end;
-      if (!waits) return { asked: wanted, world, change, judgement: { ...judgement, refusals } };
+      if (!waits) return { ledger, world, change, judgement: { ...judgement, refusals } };
       if (!announced)
         this.#now(news, `waiting up to ${secondsToPass} s: ${refusalTexts(judgement.passing).join("; ")}`);
       await clock.sleep(2);
@@ -181,15 +204,16 @@ export class Lifecycle {
     }
   }
 
-  #judgement(world: World, change: Change, before: HostAddresses | undefined, olds: Inputs): Judgement {
+  #judgement(world: World, change: Change, before: HostAddresses | undefined): Judgement {
     const kind = this.#kind;
     const nothing: Judgement = { refusals: [], passing: [], notes: [] };
     if (kind.judge === undefined) return nothing;
-    const { refusals, over, nodes } = this.#session().learnt.departures ?? noDepartures;
+    const decision = this.#session().learnt.decision ?? noDecision;
+    const { refusals, over, remarks } = decision;
     // any other refusal would be about the wrong host
     if (refusals.length > 0) return { ...nothing, refusals };
-    const judged = kind.judge(world, change, before && withoutHosts(before, over), olds);
-    return joinJudgements([nodes?.told ?? {}, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
+    const judged = kind.judge(world, change, before && withoutHosts(before, over), decision);
+    return joinJudgements([remarks, judged, { notes: Object.values(over).filter((why) => why !== "") }]);
   }
 
   /** Would an update follow from the inputs alone? `differs` adds the pending steps. */
@@ -198,17 +222,24 @@ export class Lifecycle {
   }
 
   #changed(olds: Inputs, news: Inputs): boolean {
-    const { list, also = [], retiresNodes } = this.#kind;
-    return [list, "membersOut", "lastReturn", ...(retiresNodes ? ["nodesOut"] : []), ...also].some(
-      (key) => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]),
-    );
+    const kind = this.#kind;
+    const isOther = (key: string): boolean => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]);
+    return [kind.list, ...(kind.also ?? [])].some(isOther) || this.#unseen(olds, news).length > 0;
+  }
+
+  #unseen(olds: Inputs, news: Inputs): ListedOperation[] {
+    return unseenOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = textListIn(olds["pending"]);
-    // what a retirement that turns round has left undone will never be done
-    if (pending.length > 0) this.#pages.isDue(this.#label(news), "returning" in news ? [] : pending);
-    const back = Object.keys(returnsInInputs(news).returning);
+    const [before, now] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
+    const back = listOperations(now).flatMap(({ name, operation }) =>
+      isReturn(operation) && operation.state === "open" ? [name] : [],
+    );
+    // what a reversed operation has left undone will never be done
+    const isReversed = back.length > 0 || hasReplacedOperation(before, now);
+    if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
     // what an empty machine has lost comes back with this change
     const notes = textListIn(olds["notes"]).filter((note) => !back.some((name) => note.startsWith(`${name} `)));
     for (const note of notes) this.#pages.note(note);
@@ -219,16 +250,17 @@ export class Lifecycle {
   async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    const wanted = plannedChange(kind, session, news, olds);
+    const ledger = "ledger" in news ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
+    const wanted = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
     // by the state: a killed run may have ended the return before this resource had its turn
-    const back = Object.keys(returnsInInputs(news).lastReturn).filter((name) => name in session.settings.masters);
+    const back = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
     const record = filterKeys(earlier, (name) => !back.includes(name));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
-      const { world, change, judgement } = await this.#judged(() => wanted, olds, news);
+      const { world, change, judgement } = await this.#judged(() => ledger, olds, news);
       if (judgement.refusals.length > 0)
         throw Refusal.ofAll("change-refused", judgement.refusals, "refused, nothing was touched: ");
       steps = this.#plan(world, change, news);
@@ -281,6 +313,7 @@ export class Lifecycle {
       for (const [host, why] of Object.entries(left)) {
         this.#now(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${why}`);
         this.#pages.leftBehind(host, why);
+        session.learn({ hasLeftBehind: true });
         session.record.leftBehind(kind.type, host, why);
       }
       session.record.ended(kind.type);
@@ -307,7 +340,11 @@ export class Lifecycle {
         progress.begun.size === 0 || error instanceof Interrupted ? "" : await clusterAfterFailure(session, wanted);
       const manual = error instanceof Refusal ? `\n\n${manualLineOf(error)}` : "";
       const message = `${messageOf(error)}${stepsInHand(left, progress.begun)}${now}${manual}`;
-      throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record });
+      // a node's operation may be done before these resources have had their turn, and any operation before the report
+      const isNodeMissed =
+        kind.retiresNodes === "until done" && this.#unseen(olds, news).some(({ role }) => role === "node");
+      const keepsInputs = this.#isLast || isNodeMissed;
+      throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record, keepsInputs });
     } finally {
       await session.connections.tellJournals();
     }
@@ -335,13 +372,7 @@ export class Lifecycle {
       const kind = this.#kind;
       const session = this.#session();
       // who left is remembered, and nothing is planned for it
-      const wanted = changeFromInputs(
-        kind,
-        session.settings,
-        withNodes(withReturns(withMembers(props, { out: membersInInputs(props).out }), {}), {}),
-        {},
-        {},
-      );
+      const wanted = this.#changeOf(atRest(storedLedger(kind, props)), props);
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
@@ -373,6 +404,17 @@ export class Lifecycle {
       return { ...props, unreachable: [messageOf(error)] };
     }
   }
+}
+
+/** An operation that may start something must not stay open after the run that finishes it. */
+const hasUnrecordedEnd = (ledger: Ledger): boolean =>
+  listOperations(ledger).some(
+    ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustStartNothing(operation),
+  );
+
+function hasReplacedOperation(before: Ledger, now: Ledger): boolean {
+  const ids = new Set(listOperations(now).map(({ operation }) => operation.id));
+  return listOperations(before).some(({ operation }) => operation.state === "open" && !ids.has(operation.id));
 }
 
 /** Later files are looked for only when one is lost: each look hashes them all. */

@@ -113,6 +113,8 @@ export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
   /** A host's verified archives that hold a CA, the newest first. */
   archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]>;
+  /** Whether the transcript in this folder shows that the last `up` did not reach its end. */
+  wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: StoredFile): Promise<ArchiveState>;
   /** The record itself if its file is intact; otherwise a later backup of the same host, if there is one. */
   orLaterBackup(record: StoredFile, kind: "master" | "etcd-config"): Promise<StoredFile>;

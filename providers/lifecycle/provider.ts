@@ -6,7 +6,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
 import { settingsFrom } from "../settings.ts";
 import { Refusal } from "../text/refusal.ts";
-import { leavingKeys } from "./outcome.ts";
+import { checkedKeys } from "./outcome.ts";
 import { Lifecycle } from "./plan-apply-resume.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 import { type Driver, Session } from "./session.ts";
@@ -67,7 +67,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
   return {
     check: async (olds: Inputs, news: Inputs) => {
       const { inputs, failures } = (await provider.check(unhideProperties(olds), unhideProperties(news))) as Checked;
-      const changes = provider.differs(unhideProperties(olds), inputs);
+      const changes = failures !== undefined || provider.differs(unhideProperties(olds), inputs);
       return {
         inputs: changes ? asBefore(inputs, olds) : hidden(inputs),
         ...(failures === undefined ? {} : { failures }),
@@ -120,4 +120,4 @@ const hiddenKeys = (kind: ResourceKind): readonly string[] => [
 ];
 
 /** Inputs that `check` adds, and the resource's own URN. */
-const rememberedKeys = [...leavingKeys, "lines", "known", "notes", "urn"];
+const rememberedKeys = [...checkedKeys, "lines", "notes", "urn"];

@@ -4,12 +4,14 @@ import type { Judgement } from "../change/judgement.ts";
 import type { LearntFacts } from "../change/learnt.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, Planner, RemovalPlan, World } from "../change/world.ts";
+import type { Ledger } from "../ledger/ledger.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import type { PartBrief } from "../pages/outline.ts";
-import type { Departures } from "../preflight/list-of-masters/departures.ts";
+import type { Decision } from "../preflight/decision.ts";
 import type { Settings } from "../settings.ts";
 import type { Refusal } from "../text/refusal.ts";
 import type { LocalProbes } from "./probes.ts";
+import type { Session } from "./session.ts";
 
 /** A map keyed by host name, the resource's further inputs, and those that `check` adds. */
 export type Inputs = Record<string, unknown>;
@@ -51,13 +53,12 @@ export interface ResourceKind {
   unanswered?(world: World): Readonly<Record<string, string>>;
   /** The plan does not follow from the world: it is carried out at every create and update (a fresh backup). */
   readonly always?: boolean;
-  /** May it be done? Only Preflight asks. `olds`: what the state remembers. */
-  judge?(world: World, change: Change, before: HostAddresses | undefined, olds: Inputs): Judgement;
-  /**
-   * Decides who leaves, for all resources; only Preflight has it. In `change` all candidates leave: deleted lines, and
-   * retirements begun earlier. Without a state there are none, and it finds those that another state began.
-   */
-  departures?(world: World, change: Change, olds: Inputs): Departures;
+  /** Collects the facts and decides the operations of the run, for all resources. Only Preflight has it. */
+  decide?(session: Session, olds: Inputs): Promise<Decision>;
+  /** May they be done? Only Preflight asks. */
+  judge?(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): Judgement;
+  /** The ledger with the identities that an accepted change has seen. Only Preflight has it. */
+  bind?(world: World, change: Change, decision: Decision): Ledger;
   /** What speaks against the change, where only this resource's own state shows it. */
   refuses?(change: Change, olds: Inputs, learnt: LearntFacts): Refusal[];
   /** Facts that `check` adds to the inputs, since they are needed when the hosts no longer show them. */

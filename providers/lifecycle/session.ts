@@ -171,7 +171,9 @@ export class Session {
     leaves,
     returns,
     leavingNodes,
-  }: Pick<Change, "stays" | "leaves" | "returns" | "leavingNodes">): Promise<void> {
+    joins = [],
+    adopts = [],
+  }: Pick<Change, "stays" | "leaves" | "returns" | "leavingNodes" | "joins" | "adopts">): Promise<void> {
     await requireEngine();
     const masters = withRole(stays, "master");
     if (this.#lock === undefined) this.record.prepare();
@@ -198,6 +200,8 @@ export class Session {
       ...(members.length > 0 && { members }),
       ...(leavingNodes && { nodes: Object.keys(leavingNodes) }),
       ...(returns && { returns: Object.keys(returns) }),
+      ...(joins.length > 0 && { joins }),
+      ...(adopts.length > 0 && { adopts }),
       ...(this.#only && { only: this.#only }),
     });
   }

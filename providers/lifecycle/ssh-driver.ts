@@ -37,6 +37,7 @@ import { probeClusterLeftovers, probeHostLeftovers } from "../retirement-report/
 import { messageOf } from "../text/refusal.ts";
 import type { ProbeContext, Probes } from "./probes.ts";
 import type { Driver } from "./session.ts";
+import { wasLastRunInterrupted } from "./transcript-end.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
   const options = { what: "asking for the state of things", deadline: 60, limit: 8 * largestFile };
@@ -76,6 +77,7 @@ const probes: Probes = {
 
   local: probeThisMachine,
   archivedAuthorities,
+  wasLastRunInterrupted,
   archiveState,
   orLaterBackup,
   orLaterSnapshot,

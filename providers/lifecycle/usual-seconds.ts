@@ -1,12 +1,8 @@
 /** How long a step usually takes: in earlier runs on this cluster, or else as it was measured on the lab. */
-import { open } from "node:fs/promises";
-import { join } from "node:path";
 import type { Step } from "../change/step.ts";
 import { median } from "../collections.ts";
 import type { RecordEntry } from "../remote/record/entries.ts";
-
-/** Bytes of the transcript's end that are read. */
-const mostTranscript = 2 ** 21;
+import { endOfTranscript } from "./transcript-end.ts";
 
 /** Measured on the lab; what is not here takes a second. `leases`: controllers go off, until others lead. */
 const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
@@ -37,12 +33,13 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   "await-endpoints": 5,
   "delete-node": 2,
   "prove-cluster": 4,
+  "record-end": 0,
 };
 
 /** @param archive folder that holds the transcript */
 export async function usualSeconds(archive: string): Promise<(step: Step) => number> {
   const times = new Map<string, number[]>();
-  for (const line of (await endOfTranscript(join(archive, "transcript.jsonl"))).split("\n")) {
+  for (const line of (await endOfTranscript(archive)).split("\n")) {
     const entry = doneStepOn(line);
     if (entry !== undefined) times.set(entry.kind, [...(times.get(entry.kind) ?? []), entry.seconds]);
   }
@@ -60,19 +57,5 @@ function doneStepOn(line: string): { kind: string; seconds: number } | undefined
     return { kind: entry.resource === "Controllers" ? "leases" : entry.does, seconds: entry.seconds };
   } catch {
     return undefined;
-  }
-}
-
-/** Empty when there is none. */
-async function endOfTranscript(path: string): Promise<string> {
-  const file = await open(path).catch(() => undefined);
-  if (file === undefined) return "";
-  try {
-    const { size } = await file.stat();
-    const from = Math.max(0, size - mostTranscript);
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - from), position: from });
-    return buffer.toString("utf8", 0, bytesRead);
-  } finally {
-    await file.close();
   }
 }

@@ -5,14 +5,21 @@
  */
 import { archiveRecordsIn, findLostArchives, notesOfLoss, withoutLostRecords } from "../archive/remote/lost-records.ts";
 import { pruneStep } from "../archive/retention.ts";
+import { filterKeys } from "../collections.ts";
+import { removedHostsIn } from "../ledger/parse.ts";
 import type { LocalProbes } from "../lifecycle/probes.ts";
 import type { Outputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 import { backUp, withLaterArchives } from "./apply.ts";
 import { leavingOutOfService } from "./in-service.ts";
 import { planBackups } from "./plan.ts";
 
-const findLost = ({ backups, retired }: Outputs, probes: LocalProbes) =>
-  findLostArchives(archiveRecordsIn(backups), retired ?? {}, "`up` takes a fresh set of every master", probes);
+const findLost = (outputs: Outputs, probes: LocalProbes) =>
+  findLostArchives(
+    archiveRecordsIn(outputs["backups"]),
+    filterKeys(removedHostsIn(outputs), (_name, { roles }) => roles.includes("master")),
+    "`up` takes a fresh set of every master",
+    probes,
+  );
 
 export const masterBackup = {
   type: "MasterBackup",

@@ -1,21 +1,14 @@
 /** Who the hosts were at the last `up`, and who they are now: machine ids, etcd members and Nodes. */
 import { memberOfHost, membersFitting, stayingEtcd } from "../change/members.ts";
-import type {
-  Change,
-  RememberedHost,
-  RememberedHosts,
-  ReturningMaster,
-  ReturningMasters,
-  World,
-} from "../change/world.ts";
+import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
+import { type Identity, type Ledger, fieldOf, identitySchema, isReturn, isUnfinished } from "../ledger/ledger.ts";
+import { acknowledgedMachines } from "../ledger/requests.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
-import { type NodeMarks, nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { hostsOfMembers, returningMasters } from "../openshift/host/identity.ts";
-import { type ClusterHosts, allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
-import type { Settings } from "../settings.ts";
+import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
@@ -42,12 +35,6 @@ export function isChangeAccepted(
   );
 }
 
-/** The starts of the machine ids that are acknowledged for a host. */
-export function acknowledgedMachines(name: string, { acknowledge }: Settings): string[] {
-  const start = `${changedRiskOf("machine", name)}:`;
-  return acknowledge.filter((entry) => entry.startsWith(start)).map((entry) => entry.slice(start.length));
-}
-
 /** The id of the machine that answers for a host, if that very one is acknowledged. */
 export function confirmedMachine(name: string, { hosts }: World, { settings }: Change): string | undefined {
   const id = ifReachable(hosts[name])?.identity.machineId ?? "";
@@ -72,24 +59,9 @@ export function undeclaredBalancers(world: World, change: Change, known: Remembe
   );
 }
 
-/** Reads identities from a state's inputs; an invalid value counts as none. */
-export function identitiesInState(value: unknown): RememberedHosts {
-  if (typeof value !== "object" || value === null) return {};
-  return mapValues(value as Record<string, unknown>, (identity) =>
-    typeof identity === "object" && identity !== null ? validIdentity({ ...identity }) : undefined,
-  );
-}
-/** Keeps the fields that are well-formed. */
-const validIdentity = ({ machine, member, node, left, marks }: Readonly<Record<string, unknown>>): RememberedHost => ({
-  ...(isIdText(machine) && { machine }),
-  ...(isIdText(member) && { member }),
-  ...(isTimeText(node) && { node }),
-  ...(isTimeText(left) && { left }),
-  ...(isNodeMarks(marks) && { marks }),
-});
-const isNodeMarks = (value: unknown): value is NodeMarks => nodeMarksSchema.safeParse(value).success;
-const isTimeText = (value: unknown): value is string => typeof value === "string" && /^\d{1,12}$/.test(value);
-const isIdText = (value: unknown): value is string => typeof value === "string" && /^[0-9a-f]{1,64}$/.test(value);
+/** Keeps the fields that are well-formed, so that a host's answer cannot make the state unreadable. */
+const validIdentity = (fields: Identity): Identity =>
+  mapValues(identitySchema.shape, (schema, key) => schema.safeParse(fields[key as keyof Identity]).data);
 
 export function currentIdentities(world: World, change: Change): RememberedHosts {
   const hosts = { ...allWithRole(change, "master"), ...hostsOfMembers(change), ...returningMasters(change) };
@@ -112,18 +84,11 @@ export function currentIdentities(world: World, change: Change): RememberedHosts
   );
 }
 
-/** What a master's clock says, in seconds since the epoch. */
-const masterTimeIn = ({ hosts }: World): string | undefined =>
-  Object.values(hosts).flatMap((facts) =>
-    isReachable(facts) && facts.identity.time > 0 ? [String(facts.identity.time)] : [],
-  )[0];
-
 /** What the state has of the last `up`. */
 export interface LastUp {
   readonly known: RememberedHosts;
   /** Its masters; undefined when the cluster is adopted. */
   readonly before?: HostAddresses | undefined;
-  readonly begunReturns?: ReturningMasters;
   /** What was acknowledged then. */
   readonly acknowledged: readonly string[];
 }
@@ -135,7 +100,7 @@ export interface LastUp {
 export function identitiesToKeep(
   world: World,
   change: Change,
-  { known, before, begunReturns = {}, acknowledged }: LastUp,
+  { known, before, acknowledged }: LastUp,
 ): RememberedHosts {
   const current = currentIdentities(world, change);
   const { acknowledge } = change.settings;
@@ -143,9 +108,10 @@ export function identitiesToKeep(
     acknowledge.includes(forgottenBalancerRisk(name)),
   );
   const names = Object.keys({ ...known, ...current }).filter((name) => !gone.includes(name));
-  const now = masterTimeIn(world);
-  const kept = names.map((name): [string, RememberedHost] => {
-    const is = current[name] ?? {};
+  const kept = names.map((name): [string, Identity] => {
+    // the member and the Node of an arriving host may still be replaced, and are bound after the operation
+    const isArriving = name in (change.returns ?? {}) || change.joins?.includes(name) === true;
+    const is = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
     const was = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
     const keptId = (what: IdentityKind) =>
       was[what] === undefined || isChangeAccepted(change, { what, name, is: is[what] }, acknowledged)
@@ -153,51 +119,39 @@ export function identitiesToKeep(
         : was[what];
     const isRetired = hasRole(change.leaves, name, "master");
     const node = isRetired ? (was.node ?? is.node) : (is.node ?? was.node);
-    const left = isRetired ? (was.left ?? now) : was.left;
-    const marks = isRetired && was.left === undefined ? marksToKeep(name, world, begunReturns[name]) : was.marks;
-    return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node, left, marks })];
+    return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node })];
   });
   return Object.fromEntries(kept);
 }
 
-/** The marks of a leaving master's Node; those of before, if a return that was given up never put them back. */
-function marksToKeep(name: string, { cluster }: World, begun: ReturningMaster | undefined): NodeMarks | undefined {
-  const node = isReachable(cluster) ? cluster.nodes.find((candidate) => candidate.name === name) : undefined;
-  return begun !== undefined && node?.returned !== begun.left ? begun.marks : node?.marks;
+/** A master whose replacement is given up is the machine that its Node reports, which may be the old or the new one. */
+export function identityOfRetiring(name: string, ledger: Ledger, { cluster }: World): Identity {
+  const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
+  if (!isReturn(master) || !isUnfinished(master) || master.source !== "archive") return identity;
+  const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
+  return validIdentity({ ...identity, machine: node?.machine ?? identity.machine });
 }
 
 /**
- * A member that joins again has a new id, a master that comes back a new Node too, and a host of etcd that is declared
- * again may be another machine.
+ * The identities without what the decided operations replace. A member that joins again has a new id, a master that
+ * comes back a new Node too, and a host of etcd that is declared again may be another machine.
  */
-export const withoutReturningMembers = (
-  known: RememberedHosts,
-  out: ClusterHosts,
-  { joins = [], returns = {}, settings }: Change,
+export const releaseIdentities = (
+  before: Ledger,
+  decided: Ledger,
+  world: World,
+  { settings }: Change,
 ): RememberedHosts =>
-  mapValues(known, (identity, name) => {
-    if (name in returns)
-      return validIdentity({ machine: returns[name]?.anew ? returns[name].machine : identity.machine });
-    if (joins.includes(name)) return validIdentity({ ...identity, member: undefined });
-    return name in out && name in settings.etcd.hosts ? undefined : identity;
+  mapValues(fieldOf(before, "identity"), (identity, name) => {
+    const { master, etcd } = decided.hosts[name]?.operations ?? {};
+    if (master?.direction === "out") return identityOfRetiring(name, before, world);
+    if (isReturn(master) && master.state === "open" && master.followUp !== true)
+      return validIdentity({ machine: master.source === "archive" ? master.machine : identity.machine });
+    const wasOut = before.hosts[name]?.operations?.etcd?.direction === "out";
+    if (etcd?.direction === "in" && (wasOut || etcd.state === "open"))
+      return validIdentity({ ...identity, member: undefined });
+    return wasOut && name in settings.etcd.hosts ? undefined : identity;
   });
-
-/**
- * While a master is put on a new machine, the state's ids may be of either. One that is no longer being put there is
- * the machine that its Node names, with the member that etcd lists.
- */
-export function withRenewedMasters(
-  known: RememberedHosts,
-  begun: ReturningMasters,
-  { cluster }: World,
-  { returns = {} }: Change,
-): RememberedHosts {
-  return mapValues(known, (identity, name) => {
-    if (begun[name]?.anew !== true || name in returns) return identity;
-    const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
-    return validIdentity({ ...identity, machine: node?.machine ?? identity.machine, member: undefined });
-  });
-}
 
 /** A master that the last `up` did not have: what is known under its name is of one that left. */
 export const isNewMaster = (name: string, { stays }: Change, before: HostAddresses | undefined): boolean =>

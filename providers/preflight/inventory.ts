@@ -183,7 +183,7 @@ function ansibleNotes({ ansible }: World): string[] {
   const what =
     ansible.back === undefined
       ? "the leaving hosts would leave the inventory"
-      : `${ansible.back.join(", ")} would come back into the inventory`;
+      : `${ansible.back.join(", ")} would come back into the inventory${ansible.alsoOut ? ", and the leaving hosts would leave it" : ""}`;
   return "agrees" in ansible
     ? [`ansible-inventory, asked on copies, agrees that nothing but ${what}`]
     : [`ansible-inventory was not asked (${ansible.unanswered}): our own resolver alone proves the inventory's edit`];

@@ -1,12 +1,14 @@
 /**
  * Reports whether the cluster works as before, what still names a retired host, and which credentials are on it. With
  * `credentials: destroy` an update first destroys those that an off-host archive holds; otherwise it changes nothing.
- * delete forgets. It never destroys backups, etcd's data or ssh keys.
+ * Its last step records the end of the run's operations on the masters. delete forgets. It never destroys backups, etcd's data or ssh keys.
  */
 import { leavingNodeNames } from "../change/nodes.ts";
 import { proveCluster } from "../cluster-proof/apply.ts";
 import { planProof } from "../cluster-proof/plan.ts";
 import { filterKeys } from "../collections.ts";
+import { recordEnd } from "../ledger/apply-end.ts";
+import { planEnd } from "../ledger/ends.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { retiringHosts } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
@@ -22,7 +24,7 @@ export const retirementReport = {
   list: "masters",
   retiresNodes: "until done",
   asks: ["leftovers"],
-  plan: (world, change) => [...planProof(world, change), ...planReport(world, change)],
+  plan: (world, change) => [...planProof(world, change), ...planReport(world, change), ...planEnd(change)],
   brief: (steps, _world, change) => {
     const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
     if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
@@ -43,6 +45,7 @@ export const retirementReport = {
     "prove-cluster": { apply: proveCluster, changes: "nothing" },
     "destroy-credentials": { apply: destroyCredentials, changes: "host" },
     report: { apply: reportRetirement, changes: "nothing" },
+    "record-end": { apply: recordEnd, changes: "nothing" },
   },
   remember: (records, before, back = []) => ({
     report: {

@@ -1,5 +1,6 @@
 /** The `Driver` that runs the product against the model. It opens no connection and writes no file. */
 import type { Step, Steps } from "../../providers/change/step.ts";
+import { recordEndOn } from "../../providers/ledger/apply-end.ts";
 import type { AuditRecord, Driver, HostConnections } from "../../providers/lifecycle/session.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { etcdSteps } from "./etcd-steps.ts";
@@ -10,7 +11,17 @@ import { noAnswer, reachableAt, simulatedProbes } from "./probes.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
 /** The compiler requires an entry for every kind of step that the product has. */
-const steps: SimulatedSteps<keyof Steps> = { ...etcdSteps, ...fileSteps, ...nodeSteps, ...poolSteps };
+const steps: SimulatedSteps<keyof Steps> = {
+  ...etcdSteps,
+  ...fileSteps,
+  ...nodeSteps,
+  ...poolSteps,
+  "record-end": (scope, step) =>
+    recordEndOn(scope.context, step, async (host, lines) => {
+      const machine = await Promise.resolve(scope.connect(host));
+      machine.finished = [...(machine.finished ?? []), ...lines];
+    }),
+};
 
 /** `within`: some of the step's effects have happened. `error`: the step has failed by itself. */
 export type StepPhase = "before" | "within" | "after" | "error";
@@ -58,7 +69,10 @@ const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
   },
   prepare: nothing,
   require: nothing,
-  ended: nothing,
+  ended: (resource, error) => {
+    const entry = cluster.journal[run];
+    if (entry !== undefined) entry.last = { resource, isDone: error === undefined };
+  },
   leftBehind: nothing,
   readBack: nothing,
   booted: nothing,

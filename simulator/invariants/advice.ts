@@ -75,7 +75,7 @@ const advice: readonly (readonly [says: RegExp, moveFor: (situation: Situation, 
         return line && move("change `etcd: false` of", name, (trial) => trial.putLine(name, toggled, "masters"));
       },
     ],
-    [/do one|one at a time|one change|two changes|one after the other/, revertLine],
+    [/[Dd]o one|one at a time|one change|two changes|one after the other/, revertLine],
     [/`(?:pulumi )?destroy`/, () => move("destroy", "the stack", (stack) => stack.restoreState())],
   ];
 

@@ -5,6 +5,9 @@ import type { Violation } from "./violation.ts";
 
 const firstLine = (text: string): string => text.split("\n", 1)[0] ?? "";
 
+/** The plan says that an adoption waits for the next run, because a lost master is replaced first. */
+export const announcesSecondRun = ({ plan }: Run): boolean => /again\s+afterwards/.test(plan);
+
 /** Invariant 5, after a successful `up`. */
 export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {
   const { reasons, refusal, steps, actions } = await stack.copy().up({ skipPreview: true });

@@ -50,6 +50,8 @@ export interface Volume {
 export interface JournalEntry {
   readonly subject: RunSubject;
   readonly steps: Pick<StepBegins, "resource" | "does" | "host">[];
+  /** The resource that was updated last, and whether that succeeded. */
+  last?: { readonly resource: string; readonly isDone: boolean };
 }
 
 export const masterRoleLabel = "node-role.kubernetes.io/master=true";

@@ -99,6 +99,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     pods: manifests("enabled"),
     disabledPods: manifests("disabled"),
     etcdData: machine.etcdData !== undefined,
+    ...(machine.finished && { finished: machine.finished }),
     configChanged: Math.max(...[masterConfig, masterEnv].map((path) => machine.files[path]?.modified ?? 0)),
     listeners: [...listeners, ...machine.otherPorts.map((port) => ({ port, since: 0 }))],
     nodeService: serviceOn(machine, nodeUnit),

@@ -5,7 +5,7 @@ import type { StackState } from "../engine.ts";
 import * as install from "../model/install.ts";
 import { type Machine, isActive, isEtcdEnabled, nodeUnit } from "../model/machine.ts";
 import { type NamedHost, haproxyCfg, shortName } from "../model/texts.ts";
-import { asFirstRelease } from "../released-state.ts";
+import { asFirstRelease, asFormat2 } from "../released-state.ts";
 import type { Stack } from "../stack.ts";
 
 /** What an event may change and choose from. */
@@ -185,6 +185,7 @@ export const storyEvents = {
   "restore an old state": [1, goBackTo((stack, { state }) => stack.restoreState(state))],
   "lose the state": [1, always((stack) => stack.restoreState())],
   "the state is from the first release": [1, always((stack) => stack.restoreState(asFirstRelease(stack.state)))],
+  "the state is from before the ledger": [2, always((stack) => (stack.state = asFormat2(stack.state)))],
   "a nightly backup runs": [2, always((stack) => stack.nightlyBackup())],
   "scale up a master": [3, scaleUpOneMaster],
   "add a node": [3, scaleUpNode],

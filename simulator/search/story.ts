@@ -3,7 +3,7 @@ import { type StackConfig, hostLists, linesOf, smallClusterRisks } from "../conf
 import { describeStep } from "../describe.ts";
 import type { Stop } from "../interruption.ts";
 import { findWayOut } from "../invariants/advice.ts";
-import { checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
+import { announcesSecondRun, checkNothingLeft, checkRetryHelps } from "../invariants/second-run.ts";
 import { type Violation, describeViolation } from "../invariants/violation.ts";
 import { type ClusterShape, site } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";
@@ -128,7 +128,8 @@ class Player {
     this.#remember();
     const isWhole = options.targets === undefined;
     // a node that fails is left behind for the next run, as the manual says
-    this.#isUnfinished = !run.succeeded || !isWhole || run.stoppedAt?.apart === true;
+    const isPutOff = run.stoppedAt?.apart === true || announcesSecondRun(run);
+    this.#isUnfinished = !run.succeeded || !isWhole || isPutOff;
     if (!this.#isUnfinished && run.updated.length > 0) this.violations.push(...(await checkNothingLeft(this.#stack)));
     if (isWhole && run.error !== "" && !run.stoppedAt)
       this.violations.push(...(await checkRetryHelps(this.#stack, run)));

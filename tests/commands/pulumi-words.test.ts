@@ -1,7 +1,7 @@
 /** `npm run pulumi`: what is added to its user's words. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { messageFor, readableWords, stackWords, wantsMessage } from "../../commands/pulumi-words.ts";
+import { readableWords, stackWords, wantsMessage } from "../../commands/pulumi-words.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 
@@ -30,24 +30,4 @@ test("an update has a message unless its user gives one", () => {
     assert.deepEqual(stackWords(split(words)), ["--stack", "prod"], words);
   for (const words of ["up", "up -m -sprod", "config set key -- -sprod"])
     assert.deepEqual(stackWords(split(words)), [], words);
-});
-
-test("the history says what was done", () => {
-  assert.equal(messageFor(undefined, ["a", "b"]), "adopt 2 masters");
-  assert.equal(messageFor(["a", "b", "c"], ["a"]), "retire b, c");
-  assert.equal(messageFor(["a"], ["a", "b"]), "adopt b");
-  assert.equal(messageFor(["a"], ["a", "b"], { b: {} }), "bring back b");
-  assert.equal(messageFor(["a", "b"], ["a", "c"]), "adopt c; retire b");
-  assert.equal(
-    messageFor(["a"], ["a"], {}, ["machine-changed:a:01234567"]),
-    "keep the masters, with a new machine for a",
-  );
-  assert.equal(messageFor(["a"], ["a"]), "keep the masters as they are");
-});
-
-test("the history names the nodes that are retired", () => {
-  assert.equal(messageFor(["m"], ["m"], {}, [], ["a"]), "retire the node a");
-  assert.equal(messageFor(["m", "n"], ["m"], {}, [], ["a", "b", "c"]), "retire n; retire 3 nodes: a, b, c");
-  const many = Array.from({ length: 40 }, (_, n) => `n${n}`);
-  assert.match(messageFor(["m"], ["m"], {}, [], many), /^retire 40 nodes: n0, .*, n9 and 30 more$/);
 });

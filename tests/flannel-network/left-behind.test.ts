@@ -15,7 +15,6 @@ import type { Session } from "../../providers/lifecycle/session.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { nodeFacts } from "../../providers/openshift/master/facts.ts";
-import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
 import { checkSettings } from "../../providers/settings.ts";
 import {
   healthyWorld,
@@ -28,6 +27,7 @@ import {
   unreachable,
   worldAfter,
 } from "../change/world.ts";
+import { decisionToRetire } from "../ledger/ledgers.ts";
 import { plainProvider } from "../lifecycle/plain-provider.ts";
 import { type Unrecorded, noConnections, silentRecord, toldRecord } from "../lifecycle/unrecorded.ts";
 
@@ -78,7 +78,7 @@ class FlannelHosts {
   /** As Preflight has it: master-3 is not over while a node's file names it, or may. */
   get learnt(): LearntFacts {
     const isNamed = JSON.stringify(this.world.nodes).includes(m3);
-    return { ...nothingLearnt, departures: { ...noDepartures, leaves: isNamed ? { [m3]: four[m3] ?? "" } : {} } };
+    return { ...nothingLearnt, decision: decisionToRetire(isNamed ? { [m3]: four[m3] ?? "" } : {}) };
   }
   learn(): void {
     // it is seen anew each time

@@ -424,9 +424,10 @@ describe("dead", onlyWithAll, () => {
     const kept = readdirSync(join(stackFiles.archive, "master-1.example.com")).filter((name) =>
       /^master-1.*\.age$/.test(name),
     );
-    assert.equal(kept.length, 2);
+    // and the archive that was taken after the CAs were handed over
+    assert.equal(kept.length, 3);
     const there = (await runScriptOn("master-1", "ls /backup/master-1.example.com | grep -c ^master-1")).output;
-    assert.equal(there, "2\n");
+    assert.equal(there, "3\n");
   });
 
   test("the dead host comes back: etcd does not take it in again, and up tells it and what ends it, and touches nothing of it", async () => {

@@ -3,14 +3,15 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
-import { addressOfInput } from "../../providers/lifecycle/change-from-inputs.ts";
+import { addressOfInput } from "../../providers/lifecycle/inputs.ts";
+import { updateOperations } from "../../providers/ledger/ledger.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
 import { loadBalancerPool } from "../../providers/load-balancer-pool/resource.ts";
 import { addressesOf, withRole } from "../../providers/openshift/host/roles.ts";
-import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
+import { type Decision, noDecision } from "../../providers/preflight/decision.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { Refusal, Unanswered } from "../../providers/text/refusal.ts";
 import { withPlayedClock } from "../change/played-clock.ts";
@@ -25,6 +26,7 @@ import {
   unreachable,
   withMasterConfig,
 } from "../change/world.ts";
+import { decisionToRetire, retirementsIn, retiring } from "../ledger/ledgers.ts";
 import { manualEnd, refusalsSaying } from "../preflight/judged.ts";
 import { plainProvider } from "./plain-provider.ts";
 import { Learning, noConnections, silentRecord, toldRecord } from "./unrecorded.ts";
@@ -173,7 +175,7 @@ describe("check", () => {
     const hosts = new PlayedHosts(m0, m1);
     const found = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
     const leaving = { [m3]: "192.168.55.21" };
-    assert.deepEqual(found, { inputs: { masters: three, retired: leaving, leaving } });
+    assert.deepEqual(found, { inputs: { masters: three, ledger: retiring(leaving) } });
     assert.deepEqual(leavesIn(hosts.asked[0]), leaving);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(printedMessages, [
@@ -218,7 +220,7 @@ describe("check", () => {
     });
     const lines = { masters: 4, leaving: { [m3]: "192.168.55.21" }, stamp: "s", was: "before" };
     const leaving = { [m3]: "192.168.55.21" };
-    assert.deepEqual(inputs, { masters: three, stamp: "s", retired: leaving, leaving, lines });
+    assert.deepEqual(inputs, { masters: three, stamp: "s", ledger: retiring(leaving), lines });
     assert.deepEqual(given, [inputs]);
   });
   it("what is refused carries nothing: it was not judged whether what is there may be remembered", async () => {
@@ -232,19 +234,21 @@ describe("check", () => {
     assert.deepEqual(inputs, { masters: four });
   });
 
-  it("a host that left is remembered until it is declared again, and nothing is planned for it", async () => {
+  it("a host that left is remembered, and nothing is planned for it", async () => {
     const hosts = new PlayedHosts();
     const olds = { masters: three, retired: { [m3]: "192.168.55.21" }, leaving: { [m3]: "192.168.55.21" } };
     const { inputs } = await checkInputs(playedProvider(hosts), olds, { masters: mastersOf(2) });
-    assert.deepEqual(inputs["retired"], { [m2]: "192.168.55.13", [m3]: "192.168.55.21" });
-    assert.deepEqual([inputs["leaving"], leavesIn(hosts.asked[0])], [{ [m2]: "192.168.55.13" }, inputs["leaving"]]);
-    assert.equal((await checkInputs(playedProvider(hosts), olds, { masters: four })).inputs["retired"], undefined);
+    assert.deepEqual(retirementsIn(inputs, "waiting"), { [m3]: "192.168.55.21" });
+    assert.deepEqual(
+      [retirementsIn(inputs), leavesIn(hosts.asked[0])],
+      [{ [m2]: "192.168.55.13" }, retirementsIn(inputs)],
+    );
   });
   it("its part was undone by what came after it: an update follows, though its list is the same", async () => {
     const hosts = new PlayedHosts(m0);
-    hosts.learn({ departures: { ...noDepartures, leaves: { [m3]: "192.168.55.21" } } });
+    hosts.learn({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
     const provider = playedProvider(hosts);
-    const olds = { masters: three, retired: { [m3]: "192.168.55.21" } };
+    const olds = { masters: three, ledger: retiring({ [m3]: "192.168.55.21" }) };
     const { inputs } = await checkInputs(provider, olds, { masters: three });
     assert.deepEqual(inputs["due"], [label(m0)]);
     assert.equal(await changes(provider, olds, inputs), true);
@@ -253,9 +257,10 @@ describe("check", () => {
   });
   it("goes by the first of the chain: who is over is not planned for, whatever its own old list has", async () => {
     const hosts = new PlayedHosts();
-    hosts.learn({ departures: { ...noDepartures, over: { [m3]: "its address is another's" } } });
+    const ledger = updateOperations(retiring({ [m3]: "192.168.55.21" }), () => ({ state: "superseded" }));
+    hosts.learn({ decision: { ...noDecision, ledger } });
     const { inputs } = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
-    assert.deepEqual([inputs["leaving"], leavesIn(hosts.asked[0])], [undefined, {}]);
+    assert.deepEqual([retirementsIn(inputs), leavesIn(hosts.asked[0])], [{}, {}]);
   });
   it("what only names a host that the cluster knows no more is taken out where a master still stands", async () => {
     const hosts = new PlayedHosts();
@@ -264,7 +269,7 @@ describe("check", () => {
       [[], {}],
       [["server"], leaves],
     ] as const) {
-      hosts.learn({ departures: { ...noDepartures, leaves, named: { [m3]: at } } });
+      hosts.learn({ decision: decisionToRetire(leaves, { named: { [m3]: at } }) });
       await checkInputs(
         plainProvider(loadBalancerPool, () => hosts.session),
         { servers: four },
@@ -837,10 +842,10 @@ describe("create", () => {
   it("of a host whose retirement another state began: it leaves, and its steps are written down", async () => {
     const hosts = new PlayedHosts(m0);
     const leaving = { [m3]: "192.168.55.21" };
-    hosts.learn({ departures: { ...noDepartures, leaves: leaving } });
+    hosts.learn({ decision: decisionToRetire(leaving) });
     const provider = playedProvider(hosts);
     const { inputs } = await checkInputs(provider, {}, { masters: three });
-    assert.deepEqual(inputs, { masters: three, retired: leaving, leaving });
+    assert.deepEqual(inputs, { masters: three, ledger: retiring(leaving) });
     const created = await create(provider, inputs);
     const record = (created.outs as Inputs)["record"] as Record<string, { steps: { step: string }[] }>;
     assert.deepEqual(
@@ -853,56 +858,24 @@ describe("create", () => {
     );
     // once it is done, it is over
     hosts.asked.length = 0;
-    hosts.learn({ departures: noDepartures });
+    hosts.learn({ decision: noDecision });
     await checkInputs(provider, inputs, { masters: three });
     assert.deepEqual(hosts.asked.map(leavesIn), [{}]);
   });
   describe("Preflight, the first of the chain, is asked who leaves", () => {
     const judge = () => ({ refusals: [], passing: [], notes: [] });
     const leaves = { [m3]: "192.168.55.21" };
-    const first = (hosts: PlayedHosts, departures: ResourceKind["departures"] = () => ({ ...noDepartures, leaves })) =>
-      playedProvider(hosts, { judge, departures });
+    const first = (hosts: PlayedHosts, decision: Decision) =>
+      playedProvider(hosts, { judge, decide: () => Promise.resolve(decision) });
 
     it("without a state too, and says so to all that come after it", async () => {
       const hosts = new PlayedHosts();
-      const { inputs } = await checkInputs(first(hosts), {}, { masters: three });
-      assert.deepEqual(inputs, { masters: three, retired: leaves, leaving: leaves, begun: leaves });
-      assert.deepEqual(hosts.learnt.departures?.leaves, leaves);
-    });
-    it("of deleted lines, and of what an earlier run began, which is visited only while something is left of it", async () => {
-      const hosts = new PlayedHosts();
-      const olds = { masters: three, retired: { ...leaves, old: "10.0.0.1" }, begun: leaves };
-      await checkInputs(first(hosts), olds, { masters: mastersOf(2) });
-      assert.deepEqual(leavesIn(hosts.asked[0]), { [m2]: "192.168.55.13", ...leaves });
-      assert.deepEqual(hosts.asked[0]?.begun, [m3]);
-    });
-    it("a state of the first releases tells only who ever left: each is asked for once", async () => {
-      const hosts = new PlayedHosts();
-      const provider = first(hosts, () => noDepartures);
-      const { inputs } = await checkInputs(
-        provider,
-        { masters: three, retired: leaves, unfinished: leaves },
-        { masters: three },
-      );
-      assert.deepEqual(inputs, { masters: three, retired: leaves, leaving: {}, begun: {} });
-      const before = hosts.asked.length;
-      await checkInputs(provider, inputs, { masters: three });
-      assert.deepEqual([hosts.asked[0]?.begun, hosts.asked[before]?.begun], [[m3], []]);
-    });
-    it("as long as a node that may name it cannot be asked, it is not over", async () => {
-      const provider = first(new PlayedHosts(), () => ({ ...noDepartures, isOpen: true }));
-      const { inputs } = await checkInputs(
-        provider,
-        { masters: three, retired: leaves, begun: leaves },
-        { masters: three },
-      );
-      assert.deepEqual([inputs["leaving"], inputs["begun"]], [{}, leaves]);
+      const { inputs } = await checkInputs(first(hosts, decisionToRetire(leaves)), {}, { masters: three });
+      assert.deepEqual(inputs, { masters: three, ledger: retiring(leaves) });
+      assert.deepEqual(retirementsIn(hosts.learnt.decision), leaves);
     });
     it("what is refused there is told alone", async () => {
-      const provider = first(new PlayedHosts(), () => ({
-        ...noDepartures,
-        refusals: refusalsSaying("it has a new name"),
-      }));
+      const provider = first(new PlayedHosts(), { ...noDecision, refusals: refusalsSaying("it has a new name") });
       const { failures } = await checkInputs(provider, { masters: four }, { masters: three });
       assert.deepEqual(failures, [
         { property: "", reason: `refused, nothing was touched: it has a new name${manualEnd()}` },

@@ -15,7 +15,6 @@ import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { nodeDrain } from "../../providers/node-drain/resource.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
-import { noDepartures } from "../../providers/preflight/list-of-masters/departures.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { checkSettings } from "../../providers/settings.ts";
@@ -36,6 +35,7 @@ import {
   probedAt,
   settingsWith,
 } from "../change/world.ts";
+import { decisionToRetire, retirementsIn } from "../ledger/ledgers.ts";
 import { plainProvider } from "../lifecycle/plain-provider.ts";
 import { manualEnd } from "./judged.ts";
 
@@ -154,8 +154,8 @@ describe("the first preview", () => {
     assert.deepEqual(failures, undefined);
     assert.ok(cluster.asked.some(([name, at]) => name === m3 && at === masterAddress(3)));
     const leaves = { [m3]: masterAddress(3) };
-    assert.deepEqual([inputs["retired"], inputs["leaving"], inputs["begun"]], [leaves, leaves, leaves]);
-    assert.deepEqual(cluster.session.learnt.departures?.leaves, leaves);
+    assert.deepEqual(retirementsIn(inputs), leaves);
+    assert.deepEqual(retirementsIn(cluster.session.learnt.decision), leaves);
     assert.ok(
       printedLines.some((line) => line.includes(`${m3} (192.168.55.21) is not declared and is half retired`)),
       printedLines.join("\n"),
@@ -167,7 +167,7 @@ describe("the first preview", () => {
       failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
       [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualEnd("The list of masters")}`],
     );
-    assert.deepEqual([inputs["retired"], cluster.session.learnt.departures?.leaves], [undefined, {}]);
+    assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.learnt.decision)], [undefined, {}]);
   });
   it("one that a run took out of a pool and no further is known by that run's lines in the load balancer's journal", async () => {
     cluster.outOfPools = true;
@@ -188,7 +188,7 @@ describe("the first preview", () => {
       cluster.session.forget();
       cluster.journal = `${lines.join("\n")}\n`;
       await checkedBy({});
-      return Object.keys(cluster.session.learnt.departures?.leaves ?? {});
+      return Object.keys(retirementsIn(cluster.session.learnt.decision));
     };
     assert.deepEqual(await leavesFor(), []);
     assert.deepEqual(await leavesFor(lineOf("211501-ab12cd", [master(5)])), []);
@@ -216,9 +216,9 @@ describe("the resources after it", () => {
   const unjudged = { ...preflight, asks: [], judge: () => ({ refusals: [], passing: [], notes: [] }) };
   it("a new one treats it as leaving, and the next run after a failure too", async () => {
     cluster.begun = true;
-    cluster.session.learn({ departures: { ...noDepartures, leaves: { [m3]: masterAddress(3) } } });
+    cluster.session.learn({ decision: decisionToRetire({ [m3]: masterAddress(3) }) });
     const { inputs } = await checkedBy({}, nodeDrain);
-    assert.deepEqual(inputs["leaving"], { [m3]: masterAddress(3) });
+    assert.deepEqual(retirementsIn(inputs), { [m3]: masterAddress(3) });
     const facts = (
       await cluster.session.look({
         stays: asMasters(three),
@@ -233,11 +233,11 @@ describe("the resources after it", () => {
     cluster.begun = true;
     const retired = { [m3]: masterAddress(3) };
     const { inputs } = await checkedBy({ masters: three, retired, begun: retired }, unjudged);
-    assert.deepEqual([inputs["begun"], cluster.session.learnt.departures?.leaves], [retired, retired]);
+    assert.deepEqual([retirementsIn(inputs), retirementsIn(cluster.session.learnt.decision)], [retired, retired]);
   });
   it("and of a state in which all is done, nothing", async () => {
     cluster.begun = true;
     await checkedBy({ masters: three, retired: { [m3]: masterAddress(3) }, begun: {} }, unjudged);
-    assert.deepEqual(cluster.session.learnt.departures?.leaves, {});
+    assert.deepEqual(retirementsIn(cluster.session.learnt.decision), {});
   });
 });

@@ -3,16 +3,13 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { asNodes } from "../../providers/openshift/host/roles.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
-import { refuseNodesInCompany } from "../../providers/preflight/nodes/departures.ts";
+import { refuseManyNodes } from "../../providers/preflight/shared-runs.ts";
 import { refusalTexts } from "../../providers/text/refusal.ts";
 import { workerAddresses, worldWithWorkers } from "../change/nodes-world.ts";
 import { changeWithout, mastersOf } from "../change/world.ts";
 
 it("more than a hundred nodes in one change are refused", () => {
-  const refused = (count: number): string[] => {
-    const present = Array.from({ length: count }, (_, n) => `node-${n}`);
-    return refuseNodesInCompany({ present }, { coming: [], members: [] }).map(({ code }) => code);
-  };
+  const refused = (count: number): string[] => refuseManyNodes(count).map(({ code }) => code);
   assert.deepEqual([refused(100), refused(101)], [[], ["nodes-too-many"]]);
 });
 

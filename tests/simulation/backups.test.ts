@@ -1,6 +1,6 @@
 /** Whether the archives on this machine have what a later restore needs. */
 import assert from "node:assert/strict";
-import { describe } from "node:test";
+import { describe, it } from "node:test";
 import { changesCluster } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import type { Archive } from "../../simulator/model/cluster.ts";
@@ -9,7 +9,6 @@ import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp } from "./support.ts";
-import { story, todoStory } from "./todo.ts";
 
 const [m0, m1, m3] = [masterName(0), masterName(1), masterName(3)];
 
@@ -25,7 +24,7 @@ const backedUpHolders = ({ steps }: Run): string[] => steps.filter(isHolderBacku
 const keeping = (stack: Stack, keep: number): Stack => stack.configure({ backup: { ...stack.config.backup, keep } });
 
 describe("the new holder of the CAs is backed up after the hand-over", () => {
-  story("before the retirement goes on, and without replacing a file of the run's set", async () => {
+  it("before the retirement goes on, and without replacing a file of the run's set", async () => {
     const stack = await adoptedStack();
     const run = await stack.deleteLine(m0).mustUp();
     assert.match(oneLineOf(run.plan), /then back up master-1/);
@@ -37,13 +36,13 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     await assertNoUpdate(stack);
   });
 
-  story("an etcd host gets an archive of /etc/etcd", async () => {
+  it("an etcd host gets an archive of /etc/etcd", async () => {
     const stack = await adoptedStack({ members: [0, 1, 2, 3].map(site.etcd) });
     assert.deepEqual(backedUpHolders(await stack.deleteLine(etcdName(0)).mustUp()), [etcdName(1)]);
     assert.ok(hasEtcdCa(archivesOf(stack, etcdName(1), "etcd-config")[0]));
   });
 
-  story("nobody is backed up twice when the leaving master holds no CA", async () => {
+  it("nobody is backed up twice when the leaving master holds no CA", async () => {
     assert.deepEqual(backedUpHolders(await (await adoptedStack()).deleteLine(m3).mustUp()), []);
   });
 
@@ -52,7 +51,7 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
     failAt(isHolderBackup),
     { how: "lose-answer", at: isHolderBackup } as const,
   ])
-    todoStory(`the next up takes it after a stop just before it (${stop.how})`, async () => {
+    it(`the next up takes it after a stop just before it (${stop.how})`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(m0), stop);
       assert.deepEqual(backedUpHolders(await stack.mustUp()), [m1]);
@@ -60,13 +59,13 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
       await assertNoUpdate(stack);
     });
 
-  story("it is not taken again after a kill just after it", async () => {
+  it("it is not taken again after a kill just after it", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m0), killAt(isHolderBackup, "after"));
     assert.deepEqual(backedUpHolders(await stack.mustUp()), []);
   });
 
-  story("the extra archive displaces no complete set, and expires like the others", async () => {
+  it("the extra archive displaces no complete set, and expires like the others", async () => {
     const stack = keeping(await adoptedStack(), 2);
     await quickUp(stack.deleteLine(m0));
     const [, ofSet] = archivesOf(stack, m1);
@@ -86,7 +85,7 @@ describe("a return is given up, with `backup.keep: 1`", () => {
   const pathsOf = ({ cluster }: Stack): string[] =>
     cluster.archives.flatMap(({ kind, host, archive }) => (host === m3 && kind !== "etcd-snapshot" ? archive : []));
 
-  story("a master without its credentials is not backed up, and can still be restored", async () => {
+  it("a master without its credentials is not backed up, and can still be restored", async () => {
     const stack = await returnBegun("destroy");
     const before = pathsOf(stack);
     await stack.deleteLine(m3).mustUp();
@@ -94,7 +93,7 @@ describe("a return is given up, with `backup.keep: 1`", () => {
     await stack.putLine(m3).mustUp();
   });
 
-  story("a master that is out of service and has files is backed up, and keeps its older archives", async () => {
+  it("a master that is out of service and has files is backed up, and keeps its older archives", async () => {
     const stack = await returnBegun("keep");
     const before = pathsOf(stack);
     await stack.deleteLine(m3).mustUp();
@@ -108,7 +107,7 @@ describe("a lost archive that cannot be taken again is reported once", () => {
     "a master with `etcd: false`": (stack) => stack.putLine(m3, { etcd: false }),
   };
   for (const [who, leave] of Object.entries(departures))
-    story(who, async () => {
+    it(who, async () => {
       const stack = leave(await adoptedStack());
       await quickUp(stack);
       stack.cluster.archives = [];
@@ -119,7 +118,7 @@ describe("a lost archive that cannot be taken again is reported once", () => {
       assert.doesNotMatch(oneLineOf(next.plan), /is gone/);
     });
 
-  story("the record of a retired master stays while its archive is there", async () => {
+  it("the record of a retired master stays while its archive is there", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.archives = stack.cluster.archives.filter(({ host }) => host === m3);

@@ -232,7 +232,7 @@ describe("a cluster's second retirement", () => {
     node.ssh = true;
     const run = await stack.deleteLine(second).mustUp();
     assert.deepEqual(mentions(run, first), [
-      `${node.name}: /etc/sysconfig/flanneld: take ${second}, ${first} out of the etcd endpoints`,
+      `${node.name}: /etc/sysconfig/flanneld: take ${first}, ${second} out of the etcd endpoints`,
     ]);
     assert.ok(
       oneLineOf(run.plan).includes(`${first} left earlier and is still named on node-0: that is taken out too`),

@@ -17,7 +17,7 @@ import {
 import { type Machine, peerUrlOf, textOf } from "../../simulator/model/machine.ts";
 import { shortName } from "../../simulator/model/texts.ts";
 import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
-import { withoutProperties } from "../../simulator/released-state.ts";
+import { asFormat2, withoutProperties } from "../../simulator/released-state.ts";
 import { type Run, Stack } from "../../simulator/stack.ts";
 import {
   afterEachKill,
@@ -38,7 +38,7 @@ const twoOnMasters = { members: [site.master(0), site.master(1), site.etcd(2)] }
 /** `remove-member etcd-0`, with the host that the step runs on; backups and edits are left out. */
 const stepsOn = ({ steps }: Run): string[] =>
   steps
-    .filter((step) => !["backup", "prune", "edit"].includes(step.do))
+    .filter((step) => !["backup", "prune", "edit", "record-end"].includes(step.do))
     .map((step) => shortName(`${step.do} ${step.host}`));
 
 /** The files that contain a word. @param except a host whose own files do not count */
@@ -102,7 +102,7 @@ describe("an etcd host whose line is deleted", () => {
 
   it("is found by its member's peer URL in a state of an earlier release, and backups are taken", async () => {
     const stack = await adoptedStack(twoOnMasters);
-    stack.state = withoutProperties(stack.state, ["etcdHosts"]);
+    stack.state = withoutProperties(asFormat2(stack.state), ["etcdHosts"]);
     assert.match(await refusalOfUp(stack.deleteLine(e2)), /only 2 etcd members are left/);
     const run = await stack.acknowledge(...smallClusterRisks).mustUp();
     assert.match(run.plan, /^Retire etcd-2\.example\.com \(192\.168\.55\.43\)/);
@@ -382,9 +382,12 @@ describe("a master with `etcd: false`", () => {
     const stack = (await withoutMember(m3)).acknowledge(...smallClusterRisks);
     await quickUp(stack);
     await quickUp(stack.putLine(m2, { etcd: false }));
-    assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /which takes one at a time/);
+    assert.match(
+      await refusalOfUp(stack.putLine(m2).putLine(m3)),
+      /rejoin of master-2\S+ cannot share a run with the rejoin of master-3/,
+    );
     stack.putLine(m2, { etcd: false }).putLine(m1, { etcd: false });
-    assert.match(await refusalOfUp(stack), /joins etcd and master-1\.example\.com leaves in one change/);
+    assert.match(await refusalOfUp(stack), /cannot share a run with the removal of the etcd member of master-1/);
     const whileDown = (await aboutToJoin()).acknowledge(`member-down:${m1}`);
     whileDown.cluster.machine(m1).etcdFault = "unhealthy";
     assert.match(await refusalOfUp(whileDown), /joins etcd only while every member is healthy/);

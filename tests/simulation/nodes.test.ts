@@ -1,17 +1,14 @@
 /** Nodes that are retired by their lines. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
 import { scheduleOf } from "../../providers/change/schedule.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { groupBy } from "../../providers/collections.ts";
-import { failureForEngine } from "../../providers/lifecycle/outcome.ts";
 import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
-import { nodeDrain } from "../../providers/node-drain/resource.ts";
 import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
 import type { StackConfig } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
-import { killAt } from "../../simulator/interruption.ts";
+import { failAt, killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
   editHaproxies,
@@ -24,7 +21,7 @@ import {
 import { backendText, shortName } from "../../simulator/model/texts.ts";
 import { appBudget, appPod } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { withoutProperties } from "../../simulator/released-state.ts";
+import { asFormat2, withoutProperties } from "../../simulator/released-state.ts";
 import { type Run, Stack } from "../../simulator/stack.ts";
 import {
   afterEachKill,
@@ -60,7 +57,7 @@ async function adoptedWithNodes(config: Partial<StackConfig> = {}): Promise<Stac
 const without = (stack: Stack, ...names: string[]): Stack =>
   names.reduce((now, name) => now.deleteLine(name, "nodes"), stack);
 
-const allSteps = ({ steps }: Run): string[] => steps.map(describeStep);
+const allSteps = ({ steps }: Run): string[] => steps.filter((step) => step.do !== "record-end").map(describeStep);
 
 const workerNodes = ({ nodes }: Cluster): string[] =>
   nodes.map(({ name }) => shortName(name)).filter((name) => !name.startsWith("master"));
@@ -174,7 +171,7 @@ describe("a line that retires nothing", () => {
 
   it("was last seen by an earlier release: that is refused", async () => {
     const stack = await adoptedWithNodes({ retireNodes: false });
-    stack.state = withoutProperties(stack.state, ["knownNodes"]);
+    stack.state = withoutProperties(asFormat2(stack.state), ["knownNodes"]);
     const retire = (some: Stack): Stack => without(some, node1).configure({ retireNodes: true });
     assert.match(await refusalOfUp(retire(stack.copy())), /node-1\S* cannot be retired yet/);
     await assertNoUpdate(stack);
@@ -203,16 +200,11 @@ describe("a node's retirement has an end", () => {
     assert.deepEqual((await quickUp(stack.putLine(site.balancer(1).name))).steps, []);
   });
 
-  it("leaves the state as it was if a part fails that outlives the Node", () => {
-    const run = {
-      news: { masters: {}, nodesOut: { a: { address: "b" } } },
-      olds: { masters: {} },
-      left: [],
-      records: [],
-      record: {},
-    };
-    assert.ok(!("properties" in failureForEngine(ansibleInventory, "no", run)));
-    assert.ok("properties" in failureForEngine(nodeDrain, "no", run));
+  it("is finished by the next run if a part fails that outlives the Node", async () => {
+    const stack = without(await adoptedWithNodes(), node1);
+    await quickUp(stack, failAt("edit-inventory"));
+    assert.deepEqual((await stack.mustUp()).actions, ["edit-inventory this machine"]);
+    await assertNoUpdate(stack);
   });
 });
 
@@ -320,7 +312,7 @@ describe("a node that is gone", () => {
     const { steps } = await quickUp(stack);
     assert.deepEqual(
       [...new Set(steps.map((step) => step.do))],
-      ["balance", "edit-inventory", "prove-cluster", "report"],
+      ["balance", "edit-inventory", "prove-cluster", "report", "record-end"],
     );
   });
 });

@@ -64,7 +64,7 @@ export type ComparableSteps = Record<string, { order: string; hosts: string[] }>
  * `delete-finished`, since the model has no finished pods; and `prune`, which commit b761816e does not have.
  */
 function comparable(steps: JournalEntry["steps"]): ComparableSteps {
-  const kept = steps.filter(({ does }) => does !== "prune" && does !== "delete-finished");
+  const kept = steps.filter(({ does }) => does !== "prune" && does !== "record-end" && does !== "delete-finished");
   return mapValues(Object.fromEntries(groupBy(kept, ({ resource }) => resource)), (some) => ({
     order: some.map(({ does }) => does).join(" "),
     hosts: some.map(({ does, host }) => (does === "snapshot" ? does : `${does} ${host}`)).sort(),

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
-import { returnsInInputs } from "../../providers/change/returns.ts";
 import type { RememberedHosts } from "../../providers/change/world.ts";
 import { unhideProperties } from "../../providers/lifecycle/provider.ts";
 import { settingsFrom } from "../../providers/settings.ts";
@@ -22,7 +21,7 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
   const provider = stored.find(({ urn }) => urn.includes("pulumi:providers:pulumi-nodejs"))?.inputs ?? {};
   const resources = resourcesIn(stored);
   const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
-  const { lastReturn } = returnsInInputs(inputs);
+  const lastReturn = (inputs["lastReturn"] ?? {}) as Record<string, string>;
   const known = inputs["known"] as RememberedHosts;
   for (const balancer of cluster.balancers) balancer.id = known[balancer.name]?.machine ?? "";
   assumeIdentities(cluster, identities);

@@ -273,10 +273,13 @@ describe("a return is refused, and nothing is touched", async () => {
   it("two come back at once, or one while another leaves", async () => {
     const stack = await adopted(5);
     await quickUp(stack.deleteLine(m3).deleteLine(m4));
-    assert.match(await refusalOfUp(stack.putLine(m3).putLine(m4)), /masters come back one at a time/);
+    assert.match(
+      await refusalOfUp(stack.putLine(m3).putLine(m4)),
+      /return of master-3\S+ cannot share a run with the return of master-4/,
+    );
     assert.match(
       await refusalOfUp(stack.deleteLine(m1).deleteLine(m4)),
-      /master-3\S+ comes back, and the same change is about master-1/,
+      /return of master-3\S+ cannot share a run with the retirement of master-1/,
     );
   });
 

@@ -1,9 +1,6 @@
-/**
- * Operations that meet: in one change, after an interruption, or months apart. Each story asserts the right behaviour.
- * A story marked `todo` has a known fault; its test fails once the fault is gone, so that the mark gets removed.
- */
+/** Operations that meet: in one change, after an interruption, or months apart. */
 import assert from "node:assert/strict";
-import { describe } from "node:test";
+import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
@@ -27,7 +24,6 @@ import { backendText, haproxyPath } from "../../simulator/model/texts.ts";
 import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 import { masterName, nodeName, oneLineOf, quickUp } from "./support.ts";
-import { story, todoStory } from "./todo.ts";
 
 const [m0, m1, m2, m3, m4] = [masterName(0), masterName(1), masterName(2), masterName(3), masterName(4)];
 const [node0, node1] = [nodeName(0), nodeName(1)];
@@ -74,19 +70,19 @@ describe("1. a retirement stops at the drain, and its line is put back while ano
     assert.deepEqual(Object.keys(stack.config.masters).filter(isCrippled), []);
   }
 
-  todoStory("the other master is retired instead", async () => {
+  it("the other master is retired instead", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("drain"));
     await assertRefusedOrReversed(stack.putLine(m3).deleteLine(m2));
   });
 
-  todoStory("of two masters, the blocked one is kept", async () => {
+  it("of two masters, the blocked one is kept", async () => {
     const stack = await adoptedStack({ masters: 5 }, small);
     await quickUp(stack.deleteLine(m3).deleteLine(m4), failAt("drain"));
     await assertRefusedOrReversed(stack.putLine(m3));
   });
 
-  todoStory("each of three masters is tried in turn, and one still runs the controllers", async () => {
+  it("each of three masters is tried in turn, and one still runs the controllers", async () => {
     const stack = await adoptedStack({ masters: 3 }, small);
     for (const name of [m2, m1, m0])
       await stack
@@ -109,14 +105,14 @@ describe("2. a node's line outlives its machine, and another Node gets the addre
     assert.equal(stack.cluster.node(successor.name).unschedulable, false);
   }
 
-  todoStory("the cloud has deleted the node", async () => {
+  it("the cloud has deleted the node", async () => {
     const stack = await adopted();
     terminate(stack.cluster, stack.cluster.machine(node1));
     addNode(stack.cluster, successor);
     await assertSuccessorSpared(stack);
   });
 
-  todoStory("the node was retired, and a merge brings its line back", async () => {
+  it("the node was retired, and a merge brings its line back", async () => {
     const stack = await adopted();
     await quickUp(stack.deleteLine(node1));
     addNode(stack.waitDays(30).cluster, successor);
@@ -126,7 +122,7 @@ describe("2. a node's line outlives its machine, and another Node gets the addre
 
 describe("3. three masters are replaced, one a week", () => {
   for (const acknowledgement of ["removed", "left in"] as const)
-    todoStory(`the third is planned like the others, with each acknowledgement ${acknowledgement}`, async () => {
+    it(`the third is planned like the others, with each acknowledgement ${acknowledgement}`, async () => {
       const stack = await adoptedStack({ masters: 3 });
       for (const name of [m2, m1]) await replaceMachine(stack, name, acknowledgement);
       const run = await loseAndAcknowledge(stack, m0).up();
@@ -173,24 +169,24 @@ describe("4. months after a return or a rejoin, a manual change is not undone", 
       change(stack.waitDays(90));
       assert.deepEqual((await stack.up({ skipPreview: true })).actions, []);
     };
-    story(`${what}, after an idle up`, () => assertLeftAlone(true));
-    todoStory(`${what}, with no up since`, () => assertLeftAlone(false));
+    it(`${what}, after an idle up`, () => assertLeftAlone(true));
+    it(`${what}, with no up since`, () => assertLeftAlone(false));
   }
 });
 
 describe("5. a refusal's advice leads out", () => {
-  todoStory("a restored master is later reinstalled by openshift-ansible", async () => {
+  it("a restored master is later reinstalled by openshift-ansible", async () => {
     const stack = await retireAndRestore(await adoptedStack(), m3);
     addMaster(stack.waitDays(90).cluster, site.master(3));
     assertSuccess(await stack.acknowledge(`machine-changed:${m3}`, `member-changed:${m3}`).up());
   });
 
-  todoStory("a master whose member rejoined later loses its machine", async () => {
+  it("a master whose member rejoined later loses its machine", async () => {
     const stack = await removeAndRejoin(await adoptedStack({ masters: 3 }, small), m2);
     assertSuccess(await loseAndAcknowledge(stack.waitDays(90).nightlyBackup().acknowledge(), m2).up());
   });
 
-  todoStory("`etcd: false`, a new machine, and then an old state", async () => {
+  it("`etcd: false`, a new machine, and then an old state", async () => {
     const stack = await adoptedStack();
     const { state } = stack;
     await quickUp(stack.putLine(m2, { etcd: false }));
@@ -199,7 +195,7 @@ describe("5. a refusal's advice leads out", () => {
     assert.doesNotMatch(oneLineOf((await stack.putLine(m2).up()).refusal), /`etcd: false` into its line/);
   });
 
-  todoStory("the state is lost together with a master's machine", async () => {
+  it("the state is lost together with a master's machine", async () => {
     const run = await loseAndAcknowledge(await adoptedStack(), m0)
       .restoreState()
       .up();
@@ -216,13 +212,13 @@ describe("6. the master that took over the CAs loses its machine before the next
   const hasEtcdCa = ({ cluster }: Stack): boolean =>
     cluster.voters.some(({ pki }) => pki.authority.some(({ path }) => path === serialPaths.etcd));
 
-  todoStory("it is replaced: etcd's CA is kept, or its loss is reported", async () => {
+  it("it is replaced: etcd's CA is kept, or its loss is reported", async () => {
     const stack = await afterHandOver();
     const { refusal, plan } = await loseAndAcknowledge(stack, m1).up();
     if (!hasEtcdCa(stack)) assert.match(oneLineOf(refusal + plan), /etcd's CA|authority of etcd|etcd's authority/);
   });
 
-  todoStory("it is retired as dead: etcd's CA is kept, or the refusal names the master that still has it", async () => {
+  it("it is retired as dead: etcd's CA is kept, or the refusal names the master that still has it", async () => {
     const stack = await afterHandOver();
     setPower(stack.cluster, stack.cluster.machine(m1), false);
     const { refusal } = await stack
@@ -234,7 +230,7 @@ describe("6. the master that took over the CAs loses its machine before the next
 });
 
 describe("7. a replacement's acknowledgement that is left in the file has no effect", () => {
-  todoStory("a master with an outdated CA is still refused", async () => {
+  it("a master with an outdated CA is still refused", async () => {
     const stack = await adoptedStack({ masters: 3 }, small);
     for (const name of [m0, m1]) await replaceMachine(stack, name, "left in");
     await quickUp(stack.deleteLine(m2));
@@ -249,7 +245,7 @@ describe("7. a replacement's acknowledgement that is left in the file has no eff
     assert.deepEqual((await stack.putLine(m2).up()).actions, []);
   });
 
-  todoStory("a node that was left behind is still updated later", async () => {
+  it("a node that was left behind is still updated later", async () => {
     const stack = await adoptedStack();
     await replaceMachine(stack, m1, "left in");
     const node = stack.cluster.machine(node0);
@@ -261,7 +257,7 @@ describe("7. a replacement's acknowledgement that is left in the file has no eff
     assert.ok(!flannelOn(stack, node0).includes(m3));
   });
 
-  todoStory("another master's return still ends, so that a node can be retired", async () => {
+  it("another master's return still ends, so that a node can be retired", async () => {
     const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
     await replaceMachine(stack, m0, "left in");
     await quickUp(await retireAndRestore(stack, m3));
@@ -273,7 +269,7 @@ describe("9. a master that comes back with `etcd: false` gets no member", () => 
   const assertNoJoin = async (stack: Stack): Promise<void> =>
     assert.ok(!(await stack.putLine(m3, { etcd: false }).up()).actions.includes("join-member master-3"));
 
-  todoStory("its member does not start, and the error's advice is taken", async () => {
+  it("its member does not start, and the error's advice is taken", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.machine(m3).etcdFault = "crashes";
@@ -281,13 +277,12 @@ describe("9. a master that comes back with `etcd: false` gets no member", () => 
     await assertNoJoin(stack);
   });
 
-  todoStory("it gets a new machine in the same change", async () =>
-    assertNoJoin(loseAndAcknowledge(await adoptedStack(), m3)),
-  );
+  it("it gets a new machine in the same change", async () =>
+    assertNoJoin(loseAndAcknowledge(await adoptedStack(), m3)));
 });
 
 describe("10. a dead node's address belongs to a router of another cluster", () => {
-  todoStory("deleting the node's line leaves that router in haproxy and in the inventory", async () => {
+  it("deleting the node's line leaves that router in haproxy and in the inventory", async () => {
     const stack = await adoptedStack({ nodes: 3, flannel: false }, { retireNodes: true });
     const { cluster } = stack;
     terminate(cluster, cluster.machine(node1));
@@ -305,7 +300,7 @@ describe("10. a dead node's address belongs to a router of another cluster", () 
 });
 
 describe("12. a master loses its machine during another master's retirement", () => {
-  todoStory("one order of the two operations works, or the refusal names the way out", async () => {
+  it("one order of the two operations works, or the refusal names the way out", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3), failAt("restart-master"));
     loseAndAcknowledge(stack, m2);
@@ -320,7 +315,7 @@ describe("12. a master loses its machine during another master's retirement", ()
 });
 
 describe("13. a return is given up, with `credentials: destroy` and `backup.keep: 1`", () => {
-  todoStory("the only archive with the master's credentials is kept", async () => {
+  it("the only archive with the master's credentials is kept", async () => {
     const stack = await adoptedStack();
     stack.configure({ credentials: "destroy", backup: { ...stack.config.backup, keep: 1 } });
     await quickUp(stack.deleteLine(m3));
@@ -340,7 +335,7 @@ describe("14. one `up` is enough, and its plan is true", () => {
       return stack;
     });
 
-  todoStory("a return, and the line of a node whose Node is gone", async () => {
+  it("a return, and the line of a node whose Node is gone", async () => {
     const stack = await afterRetirement();
     terminate(stack.cluster, stack.cluster.machine(node1));
     const { error, plan } = await stack.deleteLine(node1).putLine(m3).up();
@@ -348,7 +343,7 @@ describe("14. one `up` is enough, and its plan is true", () => {
     assert.doesNotMatch(plan, /masters and etcd as before/);
   });
 
-  todoStory("a return and an adoption, without haproxy", async () => {
+  it("a return and an adoption, without haproxy", async () => {
     const stack = await afterRetirement();
     const forgotten = Object.keys(stack.config.loadBalancers).map((name) => `balancer-forgotten:${name}`);
     stack.configure({ loadBalancers: {} }).acknowledge(...smallClusterRisks, ...forgotten);
@@ -356,23 +351,20 @@ describe("14. one `up` is enough, and its plan is true", () => {
     if ((await stack.putLine(m4).putLine(m3).up()).succeeded) assert.deepEqual((await stack.up()).actions, []);
   });
 
-  todoStory("a master that comes back with `etcd: false` is not put into [etcd]", async () => {
+  it("a master that comes back with `etcd: false` is not put into [etcd]", async () => {
     const stack = await afterRetirement();
     await stack.putLine(m3, { etcd: false }).up();
     assert.ok(!stack.cluster.inventoryGroup("etcd").includes(m3));
   });
 
-  todoStory(
-    "a master that was retired with `etcd: false` and comes back with a member is put into [etcd]",
-    async () => {
-      const stack = await adopted();
-      await quickUp(stack.putLine(m3, { etcd: false }));
-      await quickUp(stack.deleteLine(m3));
-      await stack.putLine(m3).up();
-      const { plan } = await stack.up();
-      if (!stack.cluster.inventoryGroup("etcd").includes(m3)) assert.match(plan, /\[etcd\]/);
-    },
-  );
+  it("a master that was retired with `etcd: false` and comes back with a member is put into [etcd]", async () => {
+    const stack = await adopted();
+    await quickUp(stack.putLine(m3, { etcd: false }));
+    await quickUp(stack.deleteLine(m3));
+    await stack.putLine(m3).up();
+    const { plan } = await stack.up();
+    if (!stack.cluster.inventoryGroup("etcd").includes(m3)) assert.match(plan, /\[etcd\]/);
+  });
 
   async function replacementGivenUp(): Promise<{ stack: Stack; run: Run }> {
     const stack = await adopted();
@@ -380,11 +372,11 @@ describe("14. one `up` is enough, and its plan is true", () => {
     return { stack, run: await stack.deleteLine(m3).up() };
   }
 
-  todoStory("a replacement is given up: the retirement's plan has no step of the return", async () => {
+  it("a replacement is given up: the retirement's plan has no step of the return", async () => {
     assert.doesNotMatch(oneLineOf((await replacementGivenUp()).run.plan), /go on .*(?:wait until the Node|master-3)/);
   });
 
-  todoStory("a replacement is given up: the master can be brought back in one run", async () => {
+  it("a replacement is given up: the master can be brought back in one run", async () => {
     assertSuccess(await (await replacementGivenUp()).stack.putLine(m3).up());
   });
 });
@@ -395,7 +387,7 @@ describe("15. the first master that a stack adopts gets into every node's flanne
     return stack.putLine(addMaster(stack.cluster, site.master(3)).name);
   }
 
-  todoStory("a node did not answer", async () => {
+  it("a node did not answer", async () => {
     const stack = await scaledUp();
     const node = stack.cluster.machine(node0);
     node.ssh = false;
@@ -405,7 +397,7 @@ describe("15. the first master that a stack adopts gets into every node's flanne
     assert.ok(flannelOn(stack, node0).includes(m3));
   });
 
-  todoStory("the run was killed before the nodes", async () => {
+  it("the run was killed before the nodes", async () => {
     const stack = await scaledUp();
     await quickUp(
       stack,
@@ -417,7 +409,7 @@ describe("15. the first master that a stack adopts gets into every node's flanne
 });
 
 describe("the backups are lost after a retirement", () => {
-  todoStory("one `up` takes new ones, and the next has nothing to do", async () => {
+  it("one `up` takes new ones, and the next has nothing to do", async () => {
     const stack = await adoptedStack();
     await quickUp(stack.deleteLine(m3));
     stack.cluster.archives = [];

@@ -36,11 +36,11 @@ export async function assertNoAction(stack: Stack): Promise<Run> {
   return run;
 }
 
-/** The kinds of the steps, without prunes, and without repetitions in a row. */
+/** The kinds of the steps, without those that only keep books, and without repetitions in a row. */
 export const kindsInOrder = (steps: readonly Step[]): string[] =>
   steps
     .map((step) => step.do)
-    .filter((kind) => kind !== "prune")
+    .filter((kind) => kind !== "prune" && kind !== "record-end")
     .filter((kind, at, all) => kind !== all[at - 1]);
 
 export const startedOn = (machine: Machine): string[] => components.filter((name) => isStarted(machine, name)).sort();

@@ -6,7 +6,7 @@ import { maskLine } from "../../text/mask.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { HostIdentity } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
-import { type FilePlace, serverPlaceOf } from "./edit.ts";
+import { type FilePlace, serverPlaceOf, withoutOurMark } from "./edit.ts";
 import {
   type FormerSection,
   lineIdentity,
@@ -149,12 +149,15 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
   );
 }
 
+/** A server that a run had disabled for a while is remembered as enabled. */
 function linesOfSection(section: readonly ConfigLine[], shorten: (body: string) => string): string[] {
   const isNear = new Uint8Array(section.length);
   section.forEach((line, at) => {
     if (isServer(line)) isNear.fill(1, Math.max(0, at - LINES_AROUND), at + LINES_AROUND + 1);
   });
-  return section.filter((_, at) => isNear[at] === 1).map((line) => (isShown(line) ? line.body : shorten(line.body)));
+  return section
+    .filter((_, at) => isNear[at] === 1)
+    .map((line) => (isShown(line) ? withoutOurMark(line.body) : shorten(line.body)));
 }
 
 const isServer = (line: ConfigLine): boolean => line.keyword === "server";

@@ -9,6 +9,8 @@ export const masterPaths = {
   flanneld: "/etc/sysconfig/flanneld",
   adminKubeconfig: "/etc/origin/master/admin.kubeconfig",
   etcdData: "/var/lib/etcd/member",
+  /** The ids of finished operations. No backup includes it. */
+  finished: "/var/lib/openshift-masters/finished",
 } as const;
 
 /** Manifests of a master's static pods, where they are and where they are when disabled. */

@@ -83,6 +83,8 @@ export interface MasterFacts {
   readonly disabledPods: readonly string[];
   /** /var/lib/etcd/member is there. */
   readonly etcdData: boolean;
+  /** The lines of the file of finished operations; absent without any. */
+  readonly finished?: readonly string[];
   readonly configChanged: number;
   readonly listeners: readonly Listener[];
   readonly nodeService: ServiceFacts | undefined;
@@ -148,6 +150,7 @@ export function masterFacts(stdout: string): MasterFacts {
   };
   const { etcd, seen } = readEtcd(parts);
   const etcdService = readService(parts, etcdUnit);
+  const finished = partLines(parts.get("finished"));
   return {
     identity: readIdentity(parts),
     files: filterKeys(wanted, (_key, facts) => facts !== undefined),
@@ -165,6 +168,7 @@ export function masterFacts(stdout: string): MasterFacts {
     pods: partLines(parts.get("pods")),
     disabledPods: partLines(parts.get("disabled")),
     etcdData: partWord(parts.get("etcd-data")) === "there",
+    ...(finished.length > 0 && { finished }),
     configChanged: Number(partWord(parts.get("config-mtime"))) || 0,
     listeners: partLines(parts.get("started")).map((line) => ({
       port: Number(line.split(" ")[0]),

@@ -32,6 +32,9 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
     if [ -n "$age" ]; then echo "$port $pid $((now - age))"; else echo "$port 0 0"; fi; done; }
 `;
 
+/** Lines that the file of finished operations keeps. */
+export const mostFinishedLines = 1000;
+
 /** Everything a master knows of itself: files, static pods, its etcd member, its API, its services. Reads only. */
 export function masterProbe(options: { address: string; backupDirectory: string }): string {
   return scriptInParts(`${identityProbe}${apiPortShell}${listenersShell}
@@ -49,6 +52,8 @@ changed() { stat -Lc %Y ${masterPaths.masterConfig} ${masterPaths.masterEnv} 2>/
 part config-mtime changed
 data() { [ ! -e ${masterPaths.etcdData} ] || echo there; }
 part etcd-data data
+finished() { [ ! -f ${masterPaths.finished} ] || tail -c 131072 ${masterPaths.finished}; }
+part finished finished
 port=$(api_port)
 value api-port "$port"
 part started started 2379 "$port" 8444

@@ -1,8 +1,7 @@
 /** May a member be joined again? And what is told of members that are down, as acknowledged. */
 import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
-import { nobodyLeaves } from "../../change/planner.ts";
-import { type Change, type World, memberDownRisk } from "../../change/world.ts";
+import { type World, memberDownRisk } from "../../change/world.ts";
 import { objectionsOfHost, objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
 import { hasRole } from "../../openshift/host/roles.ts";
@@ -22,22 +21,10 @@ export const checkJoins: PreflightCheck = (world, change) => {
     .flatMap((host) => objectionsOfMembers(host, world, change))
     .filter(({ about }) => !hasRole(change.stays, about, "etcd"));
   return {
-    refusals: [...refuseCompany(change, missing), ...hosts, ...others],
+    refusals: [...hosts, ...others],
     passing: joins.filter((host) => memberOf(host)?.started === true).flatMap((host) => refuseIllAgain(host, world)),
   };
 };
-
-/** @param missing those that join and have no member yet */
-function refuseCompany(change: Change, missing: readonly string[]): Refusal[] {
-  const { joins = [], leaves } = change;
-  if (missing.length > 1) {
-    const text = `${missing.join(" and ")} are to join etcd, which takes one at a time: put \`etcd: false\` back into the lines of all but one, run \`pulumi up\`, then the next`;
-    return [new Refusal("join-not-alone", text)];
-  }
-  if (nobodyLeaves(change)) return [];
-  const text = `${joins.join(", ")} joins etcd and ${Object.keys(leaves).join(", ")} leaves in one change: do one, \`pulumi up\`, then the other`;
-  return [new Refusal("join-not-alone", text)];
-}
 
 /** A member that has just joined may still be catching up. */
 function refuseIllAgain(host: string, { hosts }: World): Refusal[] {

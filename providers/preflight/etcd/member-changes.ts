@@ -3,77 +3,169 @@
  * - it leaves when its line is deleted from `etcd.hosts`, or its master's line says `etcd: false`
  * - a member that somebody removed by hand is taken out of the files that still name it; its host is not touched
  * - only a master whose member this program took out is joined
- * - what an earlier run began goes on while the cluster shows it undone, and is forgotten then
+ * - what an earlier run began goes on until its end is recorded, or the cluster shows it done
  */
 import { planInventoryReturn } from "../../ansible-inventory/plan-return.ts";
 import { successorOf } from "../../change/declared-hosts.ts";
-import type { MemberChanges } from "../../change/member-inputs.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import { clusterPlans, isLeftInCluster } from "../../change/planner.ts";
+import type { Step } from "../../change/step.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
 import { filterKeys, mapValues } from "../../collections.ts";
+import {
+  type Ledger,
+  type Operation,
+  type Operations,
+  fieldOf,
+  isUnfinished,
+  linesIn,
+  mustStartNothing,
+  operationsOn,
+  removalsOn,
+} from "../../ledger/ledger.ts";
+import { deletedEtcdHosts, rejoinCandidates } from "../../ledger/requests.ts";
 import { hostAndPort } from "../../openshift/etcd/conf.ts";
 import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
 import type { HostNames } from "../../openshift/host/identity.ts";
-import { type ClusterHosts, asMembers, hasRole, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import {
+  type ClusterHosts,
+  addressesOf,
+  asMembers,
+  hasRole,
+  stayingMasters,
+  withRole,
+  withoutEtcdRole,
+} from "../../openshift/host/roles.ts";
 import { hasEtcdManifest, runsEtcd } from "../../openshift/master/facts.ts";
 import { isAddress, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
+import { type Situation, settled } from "../decision.ts";
 import { formerMembers } from "./former-members.ts";
 
-/** What the state has of the last `up`. */
-export interface MembersBefore extends Pick<MemberChanges, "out" | "begun"> {
-  /** Undefined when the cluster is adopted. */
-  readonly masters: HostAddresses | undefined;
-  /** Empty in states of earlier releases. */
-  readonly etcdHosts: HostAddresses;
-  readonly known: RememberedHosts;
-  readonly called: Readonly<Record<string, HostNames>>;
+/**
+ * @param masters their operations, as decided
+ * @param retiring the masters that may leave in this run
+ */
+export function decideMembers(
+  situation: Situation,
+  masters: Operations<"master">,
+  retiring: ClusterHosts,
+): Operations<"etcd"> {
+  const { ledger } = situation;
+  const { settings, returns = {} } = situation.change;
+  const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
+  const change = {
+    ...situation.change,
+    retired: { ...situation.change.retired, ...addressesOf(retiring) },
+    called: { ...fieldOf(ledger, "names"), ...situation.change.called } as Record<string, HostNames>,
+  };
+  const rejoins = mapValues(
+    filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
+    (address, name) => decideRejoin(name, address, { ...situation, change }),
+  );
+  // a master's own operation covers its member
+  const isCovered = (name: string, { direction }: Operation): boolean => {
+    const master = masters[name];
+    if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
+    const isBack = name in returns || (name in settings.masters && ledger.hosts[name]?.lines?.master === undefined);
+    return name in settings.etcd.hosts || (isBack && !mastersWithoutEtcd(settings).includes(name));
+  };
+  const kept = filterKeys(
+    operationsOn(ledger, "etcd"),
+    (name, operation) => !(name in rejoins) && !isCovered(name, operation),
+  );
+  const joins = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
+  const removals = decideRemovals(
+    { ...situation, change: { ...change, stays: withoutEtcdRole(change.stays, joins), joins } },
+    kept,
+    retiring,
+  );
+  const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
+    if (name in change.retired) return { ...operation, state: "superseded" };
+    return isUnfinished(operation) ? settled(operation, situation) : operation;
+  });
+  return { ...earlier, ...returnsWithoutMember(situation, kept), ...removals, ...rejoins };
 }
 
-/**
- * @param whole has the masters that may leave, and the candidates for a join
- * @param isOpen hosts that cannot be asked may still have to be edited
- */
-export function judgeMemberChanges(world: World, whole: Change, before: MembersBefore, isOpen: boolean): MemberChanges {
-  const { joins: candidates = [], settings, retired = {} } = whole;
-  const change = { ...whole, leaves: {}, called: { ...before.called, ...whole.called } };
-  const isBack = (name: string): boolean =>
-    name in settings.etcd.hosts ||
-    candidates.includes(name) ||
-    (name in settings.masters && !(name in (before.masters ?? {})) && !mastersWithoutEtcd(settings).includes(name));
-  const earlier = filterKeys(before.out, (name) => !isBack(name));
-  const begun = filterKeys(earlier, (name) => before.begun.includes(name) && !(name in retired));
+/** A master that comes back with `etcd: false` counts as one whose member was removed, so that it can rejoin later. */
+const returnsWithoutMember = (
+  { ledger, world, change, newId }: Situation,
+  kept: Operations<"etcd">,
+): Operations<"etcd"> =>
+  mapValues(change.returns ?? {}, ({ address }, name): Operation<"etcd"> | undefined => {
+    const facts = ifReachable(world.hosts[name]);
+    const hadMember =
+      ledger.hosts[name]?.identity?.member !== undefined || (facts !== undefined && hasEtcdManifest(facts));
+    if (!hadMember || !mastersWithoutEtcd(change.settings).includes(name) || kept[name]?.roles.includes("etcd"))
+      return undefined;
+    return { id: newId("etcd", name), address, roles: ["etcd"], state: "superseded", direction: "out" };
+  });
+
+/** The removals that are open in this run. @param kept the earlier operations that still count */
+function decideRemovals(situation: Situation, kept: Operations<"etcd">, retiring: ClusterHosts): Operations<"etcd"> {
+  const { ledger, world, change, isFirstRun, newId } = situation;
+  const { joins = [], retired = {} } = change;
+  const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
+  const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retired));
   const alone = (name: string, hosts: ClusterHosts): Change => ({
     ...change,
-    leaves: filterKeys(hosts, (other) => other === name),
+    leaves: mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
   });
+  const known = fieldOf(ledger, "identity");
   const asked = {
-    ...filterKeys(begun, (name) => isUnfinished(name, world, alone(name, begun), before.known)),
-    ...asMembers({ ...deletedEtcdHosts(world, whole, before), ...mastersGivingUpEtcd(world, change, earlier) }),
+    ...filterKeys(begun, (name) => isRemovalDue(name, world, alone(name, begun), known)),
+    ...asMembers({
+      ...unlistedEtcdHosts(world, change, ledger),
+      ...deletedEtcdHosts(ledger, change.settings),
+      ...mastersGivingUpEtcd(world, change, earlier),
+    }),
   };
   const wanted = filterKeys(asked, (name) => successorOf(name, alone(name, asked)) === undefined);
-  const joins = candidates.filter((name) => isJoinUnfinished(world, { ...change, joins: [name] }));
-  const byHand =
-    before.masters === undefined || joins.length > 0
-      ? {}
-      : formerMembers(world, { ...change, leaves: { ...wanted, ...whole.leaves } });
-  const leaves = { ...byHand, ...wanted };
-  const open = isOpen ? [...Object.keys(begun), ...candidates] : [];
-  return {
-    leaves,
-    joins,
-    out: { ...byHand, ...earlier, ...wanted },
-    begun: [...new Set([...Object.keys(leaves), ...joins, ...open])],
-  };
+  const manual =
+    isFirstRun || joins.length > 0 ? {} : formerMembers(world, { ...change, leaves: { ...wanted, ...retiring } });
+  return mapValues({ ...manual, ...wanted }, ({ address, roles }, name): Operation<"etcd"> => {
+    const listsOnly = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
+    const removal = {
+      address,
+      roles: listsOnly || roles.length > 0 ? ["etcd" as const] : [],
+      state: "open",
+      direction: "out",
+    } as const;
+    if (begun[name]?.roles.length === removal.roles.length) return { ...begun[name], state: "open" };
+    return { id: newId("etcd", name), ...removal, ...(listsOnly && { listsOnly }) };
+  });
+}
+
+function decideRejoin(name: string, address: string, situation: Situation): Operation<"etcd"> {
+  const { ledger, world, change, newId } = situation;
+  const last = ledger.hosts[name]?.operations?.etcd;
+  const joining = { ...change, stays: withoutEtcdRole(change.stays, [name]), joins: [name] };
+  /** Doubt counts as yes. */
+  const isDue = (counts: (step: Step) => boolean): boolean =>
+    [...clusterPlans(change), planInventoryReturn].some(
+      (plan) => unlessRefused(() => plan(world, joining))?.some(counts) ?? true,
+    );
+  const rejoin: Operation<"etcd"> =
+    last?.direction === "in"
+      ? last
+      : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
+  // a disabled server may be an administrator's doing, unless a run of this rejoin was interrupted
+  const isInterrupted = rejoin === last && !mustStartNothing(rejoin);
+  if (mustStartNothing(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
+    const isOver = rejoin.followUp === true && !situation.hasSilentHosts;
+    const isMemberUp = !isDue((step) => step.do === "join-member");
+    if (!isMemberUp || !isDue((step) => step.do !== "put-back"))
+      return { ...rejoin, state: isOver ? "done" : "waiting" };
+  }
+  return isDue((step) => step.do !== "put-back" || isInterrupted)
+    ? { ...rejoin, state: "open" }
+    : settled(rejoin, situation);
 }
 
 /** A state of an earlier release knows such a host by its member's id alone: the peer URL tells where it is. */
-function deletedEtcdHosts(
-  world: World,
-  change: Change,
-  { masters = {}, etcdHosts, known, out }: MembersBefore,
-): HostAddresses {
+function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
+  const [masters, etcdHosts] = [linesIn(ledger, "master"), linesIn(ledger, "etcd")];
+  const [known, out] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   // by its id, since a member may be known under the name of a line that was renamed too
   const listed = Object.keys({ ...masters, ...etcdHosts, ...change.retired, ...change.returns, ...out }).map(
@@ -84,7 +176,7 @@ function deletedEtcdHosts(
     const address = hostAndPort(members.find(({ id }) => id === member)?.peerURLs[0] ?? "")?.host;
     return address !== undefined && isAddress(address) ? address : undefined;
   });
-  return filterKeys({ ...byMember, ...etcdHosts }, (name) => !(name in change.settings.etcd.hosts));
+  return filterKeys(byMember, (name) => !(name in change.settings.etcd.hosts));
 }
 
 /** Masters with `etcd: false` that have a member, run etcd, or have its manifest and were not taken out yet. */
@@ -100,15 +192,9 @@ function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts
 }
 
 /** Another member in its place belongs to a host that was set up since. */
-function isUnfinished(name: string, world: World, change: Change, known: RememberedHosts): boolean {
+function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
   const members = membersFitting(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isOwn = ({ id }: { readonly id: string }): boolean =>
     hasRole(change.leaves, name, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
   return members.every(isOwn) && isLeftInCluster(world, change);
 }
-
-/** A server that is out of its pools may be an administrator's doing; doubt counts as yes. */
-const isJoinUnfinished = (world: World, change: Change): boolean =>
-  [...clusterPlans(change), planInventoryReturn].some(
-    (plan) => unlessRefused(() => plan(world, change))?.some((step) => step.do !== "put-back") ?? true,
-  );

@@ -2,7 +2,8 @@
 import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import { retiredWhen } from "../../change/returns.ts";
-import type { Change, RememberedHosts, World } from "../../change/world.ts";
+import type { Change, World } from "../../change/world.ts";
+import { type Ledger, removalsOn } from "../../ledger/ledger.ts";
 import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
 import { stayingMasters } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
@@ -27,18 +28,18 @@ export function refuseDeclaredAgain(
   world: World,
   change: Change,
   before: HostAddresses | undefined,
-  { retired, known }: { readonly retired: HostAddresses; readonly known: RememberedHosts },
+  stored: Ledger,
 ): Refusal[] {
-  return Object.entries(retired).flatMap(([name, address]) => {
-    if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, known[name]?.member !== undefined))
-      return [];
+  return Object.entries(removalsOn(stored, "master")).flatMap(([name, { address, left }]) => {
+    const hadMember = stored.hosts[name]?.identity?.member !== undefined;
+    if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, hadMember)) return [];
     const why =
       change.stays[name]?.address === address
         ? ", and is a Node that is no master now: take"
         : ` at ${address}, and comes back only there: correct the address; or take`;
     return new Refusal(
       "declared-again",
-      `${name} was retired ${retiredWhen(known[name]?.left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
+      `${name} was retired ${retiredWhen(left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
       { about: name },
     );
   });

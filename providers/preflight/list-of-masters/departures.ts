@@ -6,51 +6,53 @@
  * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
  */
 import { type Successor, successorOf } from "../../change/declared-hosts.ts";
-import type { MemberChanges } from "../../change/member-inputs.ts";
-import { usesFlannel } from "../../change/planner.ts";
-import type { Returns } from "../../change/returns.ts";
-import type { Change, Foothold, RememberedHost, World } from "../../change/world.ts";
-import { filterKeys } from "../../collections.ts";
+import type { Change, Foothold, World } from "../../change/world.ts";
+import { filterKeys, mapValues } from "../../collections.ts";
+import {
+  type Identity,
+  type Operation,
+  type Operations,
+  type Removal,
+  isReturn,
+  isUnfinished,
+  linesIn,
+  masterRoles,
+  operationsOn,
+} from "../../ledger/ledger.ts";
+import { begunRetirements, deletedMasters } from "../../ledger/requests.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { identityOf } from "../../openshift/host/identity.ts";
-import { addressesOf, asMasters, withRole } from "../../openshift/host/roles.ts";
+import { type ClusterHosts, addressesOf, asMasters, withRole } from "../../openshift/host/roles.ts";
 import { namesInInventory } from "../../openshift/inventory/files.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
-import { escapeControls } from "../../text/quote.ts";
+import { escapeControls, firstOfList } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
+import type { Situation } from "../decision.ts";
 import {
   type ClusterTrace,
   type IdentityKind,
-  type LastUp,
   clusterTraceOf,
   differingMachine,
+  identityOfRetiring,
   isTraceUnknown,
 } from "../host-identities.ts";
-import type { NodeDepartures } from "../nodes/departures.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
+import { halfRetiredHosts } from "./undeclared/verdicts.ts";
 
-export interface Departures {
-  readonly leaves: HostAddresses;
-  /** The leaving hosts that the cluster no longer knows, with the places that still name them as masters. */
+export interface Retirements {
+  /** Those of this run, and the latest operation of every other master. */
+  readonly operations: Operations<"master">;
+  /** The masters that were judged: deleted lines, and begun retirements that the cluster still shows. */
+  readonly candidates: ClusterHosts;
+  /** @see Decision.named */
   readonly named: Readonly<Record<string, readonly Foothold[]>>;
-  /** Hosts that are touched no more: name → why, for people. */
+  /** @see Decision.over */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
-  /** Unreachable nodes, or hosts whose members are down, may still name hosts that have left. */
-  readonly isOpen: boolean;
-  /** The retired hosts that these may still name. */
-  readonly open?: HostAddresses;
-  /** Members of etcd that leave on their own, or join. */
-  readonly members?: MemberChanges;
-  /** Retired masters that come back. */
-  readonly returns?: Returns;
-  readonly nodes?: NodeDepartures;
 }
-
-export const noDepartures: Departures = { leaves: {}, named: {}, over: {}, refusals: [], isOpen: false };
 
 type DepartureVerdict =
   | { readonly is: "leaving" }
@@ -58,61 +60,96 @@ type DepartureVerdict =
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-/** @param change has all candidates as leaving: deleted lines, and retirements that may be unfinished */
-export function judgeDepartures(world: World, change: Change, memory: LastUp): Departures {
-  const { before = {} } = memory;
-  const verdicts = Object.keys(change.leaves).map(
-    (name) => [name, judgeDeparture(name, world, change, memory)] as const,
-  );
-  const of = <Is extends DepartureVerdict["is"]>(is: Is) =>
-    verdicts.flatMap(([name, verdict]) =>
-      verdict.is === is ? [[name, verdict as Extract<DepartureVerdict, { is: Is }>] as const] : [],
-    );
-  const leaves = [...of("leaving"), ...of("named")].map(([name]) => name);
-  const refusals = of("refused").map(([, { why }]) => why);
+/** @param survey has the begun retirements as leaving only if the cluster still lists their hosts */
+export function decideRetirements(situation: Situation, survey: Change): Retirements {
+  const { ledger, world, isFirstRun } = situation;
+  const { settings } = survey;
+  const begun = begunRetirements(ledger, settings);
+  const found = isFirstRun ? halfRetiredHosts(world, situation.change) : {};
+  const unfinished = { ...begun, ...deletedMasters(ledger, settings) };
+  const candidates = filterKeys(survey.leaves, (name) => name in unfinished);
+  const change = {
+    ...situation.change,
+    leaves: candidates,
+    retired: { ...situation.change.retired, ...addressesOf(candidates) },
+    called: { ...survey.called, ...situation.change.called },
+    logIns: { ...survey.logIns },
+  };
+  const verdicts = mapValues(candidates, (_host, name) => judgeDeparture(name, { ...situation, change }));
+  const retirements = mapValues({ ...unfinished, ...found }, (address, name): Operation<"master"> | undefined => {
+    const last = ledger.hosts[name]?.operations?.master;
+    const earlier = last?.direction === "out" && name in begun ? last : undefined;
+    const verdict = verdicts[name]?.is ?? (name in found ? "leaving" : undefined);
+    if (verdict === undefined) return earlier && { ...earlier, state: situation.hasSilentHosts ? "waiting" : "done" };
+    if (verdict === "over") return earlier && { ...earlier, state: "superseded" };
+    const retirement = newRetirement(name, address, { ...situation, change });
+    return { ...retirement, ...earlier, state: "open" };
+  });
   return {
-    leaves: filterKeys(addressesOf(change.leaves), (name) => leaves.includes(name)),
-    named: Object.fromEntries(of("named").map(([name, { at }]) => [name, at])),
-    over: Object.fromEntries(of("over").map(([name, { why }]) => [name, why])),
-    refusals: refusals.length > 0 ? refusals : refuseOldState(verdicts, world, change, before),
-    isOpen: isFlannelUnfinished(world) || change.down !== undefined,
+    operations: { ...filterKeys(operationsOn(ledger, "master"), (name) => !(name in unfinished)), ...retirements },
+    candidates,
+    named: mapValues(verdicts, (verdict) => (verdict.is === "named" ? verdict.at : undefined)),
+    over: mapValues(verdicts, (verdict) => (verdict.is === "over" ? verdict.why : undefined)),
+    refusals: Object.values(verdicts).flatMap((verdict) => (verdict.is === "refused" ? [verdict.why] : [])),
   };
 }
 
-/** Flannel's files on nodes are mended when these answer again. */
-const isFlannelUnfinished = (world: World): boolean =>
-  Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world);
+function newRetirement(name: string, address: string, { ledger, world, change, newId }: Situation): Removal {
+  const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
+  const { node } = clusterTraceOf(name, world, change);
+  // a return that is given up may not have put the labels back yet
+  const marks = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last.marks : node?.marks;
+  const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
+  const hadMember =
+    identity?.member !== undefined || (isReturn(last) && isUnfinished(last) && last.roles.includes("etcd"));
+  return {
+    id: newId("master", name),
+    address,
+    roles: masterRoles,
+    state: "open",
+    direction: "out",
+    ...(isReachable(time) && /^\d{1,12}$/.test(String(time.identity.time)) && { left: String(time.identity.time) }),
+    ...(marks && { marks }),
+    ...(hadMember && { hadMember }),
+  };
+}
 
 /**
  * If a master of the state has left without this state's doing, the state is outdated. Another missing line may then
- * just be forgotten, so no working master is retired for it.
+ * just be forgotten, so no working master or node is retired for it.
+ * @param nodes those whose lines were deleted, and that have their Nodes
  */
-function refuseOldState(
-  verdicts: readonly (readonly [string, DepartureVerdict])[],
-  world: World,
-  change: Change,
-  before: HostAddresses,
+export function refuseOldState(
+  { candidates, named, over }: Retirements,
+  nodes: HostAddresses,
+  { ledger, world }: Situation,
 ): Refusal[] {
-  const gone = verdicts.flatMap(([name, { is }]) => (name in before && is !== "leaving" ? [name] : []));
+  const before = linesIn(ledger, "master");
+  const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
+  const gone = Object.keys(deleted).filter((name) => name in named || name in over);
   const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") === true;
-  const whole = verdicts.flatMap(([name, { is }]) =>
-    name in before && is === "leaving" && hasApi(name) ? [name] : [],
-  );
-  if (gone.length === 0 || whole.length === 0) return [];
-  const lines = whole.map((name) => `\`${name}: { address: ${change.leaves[name]?.address ?? ""} }\``).join(", ");
-  return [
-    new Refusal(
+  const masters = filterKeys(deleted, (name) => !gone.includes(name) && hasApi(name));
+  return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
+    const whole = Object.keys(hosts);
+    if (gone.length === 0 || whole.length === 0) return [];
+    const lines = firstOfList(
+      whole.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
+      10,
+    );
+    return new Refusal(
       "state-old",
-      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${whole.join(", ")} ${whole.length === 1 ? "is" : "are"} to go, or ` +
-        `forgotten in the configuration: put ${lines} back below openshift-masters:masters, run \`pulumi up\`, and delete that line then if the host is to go`,
-    ),
-  ];
+      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${firstOfList(whole, 10)} ${whole.length === 1 ? "is" : "are"} to go, or ` +
+        `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
+      { about: list },
+    );
+  });
 }
 
-function judgeDeparture(name: string, world: World, change: Change, memory: LastUp): DepartureVerdict {
+function judgeDeparture(name: string, { ledger, world, change }: Situation): DepartureVerdict {
   const address = change.leaves[name]?.address ?? name;
-  const known = memory.known[name] ?? {};
-  const isNow = name in (memory.before ?? {});
+  const known = identityOfRetiring(name, ledger, world);
+  const before = linesIn(ledger, "master");
+  const isNow = name in before;
   const trace = clusterTraceOf(name, world, change);
   // a retirement ends the API before the member and the Node go: one that serves without them was switched on again
   const works =
@@ -122,7 +159,7 @@ function judgeDeparture(name: string, world: World, change: Change, memory: Last
   const taker = successorOf(name, change) ?? declaredOnMachine(world, change, known.machine);
   if (taker !== undefined) {
     // the list of masters itself is wrong, and refused as such
-    if (taker.role === "masters" && isNow && taker.name in (memory.before ?? {})) return { is: "leaving" };
+    if (taker.role === "masters" && isNow && taker.name in before) return { is: "leaving" };
     const now = taker.name === name ? "it" : `${taker.by} now belongs to ${taker.name}, which`;
     const why = `${name} has left, and ${now} is declared below openshift-masters:${taker.role}: nothing of that is touched`;
     // a changed identity shows that a new master has taken the old place
@@ -179,7 +216,7 @@ interface HostDifference {
  */
 function differenceFromLastUp(
   { members, node }: ClusterTrace,
-  { machine, member, node: created }: RememberedHost,
+  { machine, member, node: created }: Identity,
   host: MasterFacts | Unreachable | undefined,
 ): HostDifference | undefined {
   const isOwnMember = member !== undefined && members.includes(member);
@@ -198,7 +235,7 @@ function differenceFromLastUp(
 }
 
 /** A member that the host did not have when its retirement began belongs to a master that was set up since. */
-const memberAddedSince = ({ members }: ClusterTrace, { member }: RememberedHost): HostDifference | undefined =>
+const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
   member === undefined && members.length > 0
     ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
     : undefined;

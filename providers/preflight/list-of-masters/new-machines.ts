@@ -32,11 +32,14 @@ function refuseUnconfirmed(name: string, address: string, { identity: { machineI
 }
 
 /** Masters whose machines are empty, and not acknowledged or without an archive. Any other refusal would follow. */
-export function refuseEmptyMachines(world: World, change: Change, before: HostAddresses = {}): Refusal[] {
+export function refuseEmptyMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
   const staying = Object.entries(withRole(change.stays, "master")).flatMap(([name, address]) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     const isEmpty = facts !== undefined && isEmptyMachine(facts) && facts.nodeService?.active !== true;
-    return isEmpty && before[name] === address ? [refuseUnconfirmed(name, address, facts)] : [];
+    const { members, node } = clusterTraceOf(name, world, change);
+    // without a state, only the cluster can show that this host was a master
+    const wasMaster = before === undefined ? members.length > 0 || node?.master === true : before[name] === address;
+    return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
   });
   const returning = Object.entries(change.returns ?? {}).flatMap(([name, { address, machine }]) => {
     const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.forReturn?.archives?.[name]];

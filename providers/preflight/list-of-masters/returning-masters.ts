@@ -1,7 +1,6 @@
 /** May a retired master come back? */
 import { type PreflightCheck, joinJudgements, refusalsFrom } from "../../change/judgement.ts";
 import { hasMember, stayingEtcd } from "../../change/members.ts";
-import { nobodyLeaves } from "../../change/planner.ts";
 import { asJoining, retiredWhen } from "../../change/returns.ts";
 import type { Change, World } from "../../change/world.ts";
 import { refuseEndingCertificates } from "../../etcd-membership/health.ts";
@@ -22,21 +21,9 @@ import { Refusal } from "../../text/refusal.ts";
 import { differingMachine } from "../host-identities.ts";
 import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
 
-/** It is not the machine that left, or the change is about others too. Any other refusal would follow from these. */
+/** It is not the machine that left. Any other refusal would follow from this one. */
 export function refuseOtherReturn(world: World, change: Change): Refusal[] {
-  const returns = Object.entries(change.returns ?? {});
-  const names = returns.map(([name]) => name);
-  const out = returns.filter(([name, { wasOut }]) => wasOut && !isNodeRestored(name, world, change));
-  if (out.length > 1) {
-    const text = `${out.map(([name]) => name).join(" and ")} are out of the cluster, and masters come back one at a time: take out the lines of all but one, run \`pulumi up\`, then put the next one back`;
-    return [new Refusal("return-not-alone", text)];
-  }
-  if (names.length > 0 && (!nobodyLeaves(change) || change.joins !== undefined)) {
-    const others = [...Object.keys(change.leaves), ...(change.joins ?? [])].join(", ");
-    const text = `${names.join(", ")} comes back, and the same change is about ${others}: do one, \`pulumi up\`, then the other`;
-    return [new Refusal("return-not-alone", text)];
-  }
-  return returns.flatMap(([name, { address, left, machine, anew }]) => {
+  return Object.entries(change.returns ?? {}).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
     const who = `${name} ${anew ? "is being put on a new machine" : `was retired ${retiredWhen(left)} and is to come back`}`;
     if (!isReachable(facts)) {

@@ -5,94 +5,141 @@
  * - a retirement is for one Node: another of the same name, or at the same address, ends it
  */
 import { declaredEntries } from "../../change/declared-hosts.ts";
-import type { Judgement } from "../../change/judgement.ts";
-import type { NodeInputs, RememberedNode, RememberedNodes } from "../../change/nodes.ts";
-import type { Change, World } from "../../change/world.ts";
+import type { NodeBindings } from "../../change/nodes.ts";
+import type { Change } from "../../change/world.ts";
 import { filterKeys, groupBy, mapValues } from "../../collections.ts";
+import {
+  type NodeBinding,
+  type Operation,
+  type Operations,
+  fieldOf,
+  linesIn,
+  operationsOn,
+} from "../../ledger/ledger.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import type { HostAddresses } from "../../openshift/host/facts.ts";
+import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
 import { nodeNameOf } from "../../openshift/host/identity.ts";
 import { escapeControls, firstOfList, sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
+import type { Situation } from "../decision.ts";
+import { differingMachine } from "../host-identities.ts";
 import { declaredNodesNow, nodeIdentity, type NodeIndex, nodeIndexOf, ownNodeName } from "./known-nodes.ts";
 
-export interface NodeDepartures {
-  /** The declared nodes. */
-  readonly known: RememberedNodes;
-  /** All that leave now or left earlier, unless another host has taken their place. */
-  readonly out: RememberedNodes;
-  /** Those of them that still have their Nodes. */
+export interface NodeDecision {
+  readonly operations: Operations<"node">;
+  /** Of the declared nodes, and of those with an operation. */
+  readonly bindings: NodeBindings;
+  /** The leaving nodes that still have their Nodes. */
   readonly present: readonly string[];
-  /** No earlier `up` has kept who the nodes are. */
-  readonly isFirst: boolean;
+  /** Those of them whose lines were there at the last `up`. */
+  readonly deleted: HostAddresses;
   readonly refusals: readonly Refusal[];
-  readonly told: Pick<Judgement, "notes" | "left">;
-}
-
-/** What the state has of the last `up`. */
-export interface NodesBefore extends Pick<NodeInputs, "knownNodes" | "nodesOut"> {
-  readonly etcdHosts: HostAddresses;
+  readonly notes: readonly string[];
+  readonly left: readonly string[];
 }
 
 type NodeVerdict =
-  | { readonly is: "out"; readonly node: RememberedNode; readonly isPresent: boolean }
-  | { readonly is: "forgotten"; readonly why: string }
+  | { readonly is: "out"; readonly node: NodeBinding; readonly isPresent: boolean }
+  /** `superseded`: another host has its address, so the binding is kept in case the line comes back. */
+  | { readonly is: "forgotten" | "superseded"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-export function judgeNodeDepartures(world: World, change: Change, before: NodesBefore): NodeDepartures {
-  const { settings } = change;
+export function decideNodes(situation: Situation): NodeDecision {
+  const { ledger, world, change, newId } = situation;
   const index = nodeIndexOf(world);
-  const known = declaredNodesNow(world, change, before.knownNodes);
-  const candidates = filterKeys({ ...before.nodesOut, ...before.knownNodes }, (name) => !Object.hasOwn(known, name));
-  const takers = declaredWords(change, known);
-  const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
-    if (!settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
-    const isNow = name in before.knownNodes;
+  const [before, earlier] = [fieldOf(ledger, "node"), operationsOn(ledger, "node")];
+  const declared = declaredNodesNow(world, change, before);
+  const undeclared = filterKeys(before, (name) => !Object.hasOwn(declared, name));
+  const judged = filterKeys(undeclared, (name) => earlier[name]?.state !== "superseded");
+  const takers = declaredWords(change, declared);
+  const etcdHosts = linesIn(ledger, "etcd");
+  const verdicts = mapValues(judged, (node, name): NodeVerdict => {
+    if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
     // a host of etcd that was a node besides has not moved
-    const keepsMember = name in before.etcdHosts;
     const taker = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
       .flatMap((word) => takers.get(canonicalAddress(word)) ?? [])
-      .find((host) => !(keepsMember && host.name === name && host.role === "etcd.hosts"));
-    if (taker === undefined) return judgeNode(name, node, isNow, index);
+      .find((host) => !(name in etcdHosts && host.name === name && host.role === "etcd.hosts"));
+    if (taker === undefined) return judgeNode(name, node, situation, index);
     const who = taker.name === name ? "it" : `${taker.name}, which has its place,`;
-    return { is: "forgotten", why: `${who} is declared below openshift-masters:${taker.role}` };
+    const why = `${who} is declared below openshift-masters:${taker.role}`;
+    return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why };
   });
-  const all = Object.entries(verdicts);
-  const isThere = (name: string): boolean => index?.byName.has(candidates[name]?.node ?? name) === true;
-  const forgotten = all.flatMap(([name, verdict]) =>
-    verdict.is === "forgotten" && (name in before.knownNodes || isThere(name)) ? [{ name, why: verdict.why }] : [],
+  const operations = mapValues(undeclared, ({ address }, name): Operation<"node"> | undefined => {
+    const verdict = verdicts[name];
+    const last = earlier[name] ?? {
+      id: newId("node", name),
+      address,
+      roles: ["node"],
+      state: "open",
+      direction: "out",
+    };
+    if (verdict === undefined || verdict.is === "superseded") return { ...last, state: "superseded" };
+    if (verdict.is !== "out") return undefined;
+    if (last.state === "ended") return last;
+    return { ...last, state: verdict.isPresent || !(name in earlier) ? "open" : "done" };
+  });
+  const present = Object.entries(verdicts).flatMap(([name, verdict]) =>
+    verdict.is === "out" && verdict.isPresent && operations[name]?.state === "open" ? [name] : [],
   );
+  const bindings = mapValues(operations, (_operation, name) => {
+    const verdict = verdicts[name];
+    return verdict?.is === "out" ? verdict.node : before[name];
+  });
+  const abandoned = filterKeys(earlier, (name, { state }) => state !== "superseded" && verdicts[name]?.is !== "out");
   return {
-    known,
-    out: mapValues(verdicts, (verdict) => (verdict.is === "out" ? verdict.node : undefined)),
-    present: all.flatMap(([name, verdict]) => (verdict.is === "out" && verdict.isPresent ? [name] : [])),
-    isFirst: Object.keys({ ...before.knownNodes, ...before.nodesOut }).length === 0,
-    refusals: all.flatMap(([, verdict]) => (verdict.is === "refused" ? [verdict.why] : [])),
-    told: {
-      notes: [...groupBy(forgotten, ({ why }) => why)].map(
-        ([why, some]) =>
-          `not retired, only forgotten: ${firstOfList(
-            some.map(({ name }) => name),
-            5,
-          )}, since ${why}`,
+    operations,
+    bindings: { ...bindings, ...declared },
+    present,
+    deleted: mapValues(judged, ({ address }, name) =>
+      !(name in earlier) && present.includes(name) ? address : undefined,
+    ),
+    refusals: Object.values(verdicts).flatMap((verdict) => (verdict.is === "refused" ? [verdict.why] : [])),
+    notes: [
+      ...forgottenNotes(
+        filterKeys(verdicts, (name) => !(name in earlier) || index?.byName.has(before[name]?.node ?? name) === true),
       ),
-      left: Object.entries(before.nodesOut).flatMap(([name, node]) =>
-        verdicts[name]?.is === "out" ? [] : leftOfRetirement(name, node, name in known, index),
-      ),
-    },
+      ...staleLineNotes(declared, index),
+    ],
+    left: Object.entries(before).flatMap(([name, node]) =>
+      name in abandoned ? leftOfRetirement(name, node, name in declared, index) : [],
+    ),
   };
 }
 
+function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string[] {
+  const forgotten = Object.entries(verdicts).flatMap(([name, verdict]) =>
+    verdict.is === "forgotten" || verdict.is === "superseded" ? [{ name, why: verdict.why }] : [],
+  );
+  return [...groupBy(forgotten, ({ why }) => why)].map(([why, some]) => {
+    const names = some.map(({ name }) => name);
+    return `not retired, only forgotten: ${firstOfList(names, 5)}, since ${why}`;
+  });
+}
+
+/** Declared nodes whose Nodes are gone, and whose addresses other Nodes have. */
+const staleLineNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
+  Object.entries(declared).flatMap(([name, { node, address }]) => {
+    const [tenant] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
+    if (tenant === undefined) return [];
+    return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(ownNodeName(tenant))} now: rename the line to that, or delete it`;
+  });
+
 /** Every name and address of a declared host, and of a declared node's Node. */
-function declaredWords(change: Change, known: RememberedNodes): Map<string, { name: string; role: string }[]> {
+function declaredWords(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
   const words = declaredEntries(change).flatMap(([role, name, { address = name, sshAddress = name }]) =>
     [name, address, sshAddress, known[name]?.node ?? nodeNameOf(name, change)].map((word) => ({ word, name, role })),
   );
   return groupBy(words, ({ word }) => canonicalAddress(word));
 }
 
-/** @param isNow its line was there at the last `up` */
-function judgeNode(name: string, was: RememberedNode, isNow: boolean, index: NodeIndex | undefined): NodeVerdict {
+function judgeNode(
+  name: string,
+  was: NodeBinding,
+  { ledger, world }: Situation,
+  index: NodeIndex | undefined,
+): NodeVerdict {
+  // its line was there at the last `up`
+  const isNow = ledger.hosts[name]?.operations?.node === undefined;
   // other checks refuse a cluster that cannot be asked
   if (index === undefined) return { is: "out", node: was, isPresent: isNow };
   const node = index.byName.get(was.node ?? name);
@@ -104,9 +151,14 @@ function judgeNode(name: string, was: RememberedNode, isNow: boolean, index: Nod
   const tenant = index.at(was.address).find((candidate) => candidate !== node);
   if (tenant !== undefined) {
     const why = `its address is that of the Node ${escapeControls(ownNodeName(tenant))}`;
-    return node === undefined ? { is: "forgotten", why } : other(why);
+    return node === undefined ? { is: "superseded", why } : other(why);
   }
-  if (node === undefined) return { is: "out", node: was, isPresent: false };
+  if (node === undefined) {
+    const machine = differingMachine(ifReachable(world.hosts[name])?.identity.machineId ?? "", was.machine);
+    if (!isNow || machine === undefined) return { is: "out", node: was, isPresent: false };
+    const why = `its Node is gone and ${was.address} is another machine now; remove it from pools and inventory manually`;
+    return { is: "superseded", why };
+  }
   if (node.master === true) return { is: "forgotten", why: "its Node is labelled as a master" };
   if ((node.created ?? 0) === was.created) return { is: "out", node: was, isPresent: true };
   const isSameMachine = isNow && was.machine !== undefined && node.machine === was.machine;
@@ -115,7 +167,7 @@ function judgeNode(name: string, was: RememberedNode, isNow: boolean, index: Nod
 }
 
 /** A line that comes back ends a retirement, and undoes nothing of it. */
-function leftOfRetirement(name: string, was: RememberedNode, isDeclared: boolean, index?: NodeIndex): string[] {
+function leftOfRetirement(name: string, was: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
   const node = index?.byName.get(was.node ?? name);
   if (index === undefined) return [];
   if (node === undefined)
@@ -129,28 +181,4 @@ function leftOfRetirement(name: string, was: RememberedNode, isDeclared: boolean
     "if it ran a router, put back its server lines and the replicas",
   ];
   return [`${name} stays, half retired: ${undo.join("; ")} (docs/nodes.md)`];
-}
-
-/** Some commands name them all, and a command line has 128 KiB. */
-const mostLeavingNodes = 100;
-
-/** What must be done in two changes. @param others the hosts that join etcd, come back, or leave etcd */
-export function refuseNodesInCompany(
-  { present }: Pick<NodeDepartures, "present">,
-  others: { readonly coming: readonly string[]; readonly members: readonly string[] },
-): Refusal[] {
-  const twice = others.members.filter((name) => present.includes(name));
-  const texts = [
-    ...twice.map((name) => `${name} leaves as a node and as a host of etcd`),
-    ...(present.length > 0 && others.coming.length > 0
-      ? [`${others.coming.join(", ")} comes back or joins etcd, and ${firstOfList(present, 3)} leaves`]
-      : []),
-  ];
-  const many = `${present.length} nodes would leave, and one change takes ${mostLeavingNodes} at most: put the lines of the others back for a later one`;
-  return [
-    ...texts.map(
-      (text) => new Refusal("node-not-alone", `${text} in one change: do one, \`pulumi up\`, then the other`),
-    ),
-    ...(present.length > mostLeavingNodes ? [new Refusal("nodes-too-many", many)] : []),
-  ];
 }

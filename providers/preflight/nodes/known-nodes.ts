@@ -1,8 +1,9 @@
 /** Who the declared nodes are: remembered at every `up`, since a deleted line tells nothing any more. */
 import { ownLogInOf } from "../../change/log-ins.ts";
-import type { RememberedNode, RememberedNodes } from "../../change/nodes.ts";
+import type { NodeBindings } from "../../change/nodes.ts";
 import type { Change, World } from "../../change/world.ts";
 import { groupBy, mapValues } from "../../collections.ts";
+import type { NodeBinding } from "../../ledger/ledger.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
 import { type IdentityFacts, ifReachable, isReachable } from "../../openshift/host/facts.ts";
@@ -31,17 +32,20 @@ export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | un
 }
 
 /** What a state keeps of a Node. */
-export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<RememberedNode, "address" | "logIn"> => ({
+export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
   node: ownNodeName(node),
   created: node.created ?? 0,
   others: addressesOfNode(node).filter((word) => isAddress(word) && index.at(word).length === 1),
   ...(/^[0-9a-f]{1,64}$/.test(node.machine ?? "") && { machine: node.machine }),
 });
 
-/** A line's Node has its name, or else its short name or its address. No node is visited for this. */
-export function declaredNodesNow(world: World, { settings, stays }: Change, before: RememberedNodes): RememberedNodes {
+/**
+ * A line's Node has its name, or else its short name or its address. A line that is bound keeps its binding when its
+ * Node is gone: a Node with another name at that address is somebody else. No node is visited for this.
+ */
+export function declaredNodesNow(world: World, { settings, stays }: Change, before: NodeBindings): NodeBindings {
   const index = nodeIndexOf(world);
-  return mapValues(settings.nodes, ({ address }, name): RememberedNode => {
+  return mapValues(settings.nodes, ({ address }, name): NodeBinding => {
     const logIn = ownLogInOf(settings, name);
     const line = { address, ...(logIn && { logIn }) };
     if (index === undefined) return { ...before[name], ...line };
@@ -49,8 +53,10 @@ export function declaredNodesNow(world: World, { settings, stays }: Change, befo
       [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
     );
     const free = [...fitting].filter((node) => !Object.hasOwn(stays, node.name));
-    const node = index.byName.get(name) ?? (free.length === 1 ? free[0] : undefined);
-    return { ...line, ...(node && nodeIdentity(node, index)) };
+    const { logIn: _logIn, ...bound } = before[name]?.address === address ? before[name] : { address };
+    const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);
+    const node = index.byName.get(name) ?? found;
+    return node === undefined ? { ...bound, ...line } : { ...line, ...nodeIdentity(node, index) };
   });
 }
 

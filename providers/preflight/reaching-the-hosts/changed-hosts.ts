@@ -89,7 +89,9 @@ interface ComparedIdentity {
 
 function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
   if (was === undefined || is === undefined || was === is) return [];
-  const leaves = hasRole(change.leaves, name, "master", "etcd");
+  // a master that only loses its member stays, so its new machine can be accepted
+  const leaves =
+    what === "machine" ? retiringHosts(change).includes(name) : hasRole(change.leaves, name, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
   const at = address === undefined ? name : `${name} (${address})`;

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { World } from "../../../providers/change/world.ts";
+import { storedLedger } from "../../../providers/lifecycle/resource-ledger.ts";
+import { type Decision, noDecision } from "../../../providers/preflight/decision.ts";
 import { preflight } from "../../../providers/preflight/resource.ts";
 import {
   changeWithout,
@@ -24,9 +26,12 @@ const withoutFourthMember = withEtcd(four, ({ members }) => ({
   members: members.filter(({ id }) => id !== memberIdOf(3)),
 }));
 const formerAddress = "192.168.55.99";
-const olds = (known: object) => ({ masters: mastersOf(3), retired: { [m3]: formerAddress }, known });
+const decided = (known: object): Decision => ({
+  ...noDecision,
+  stored: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
+});
 const judged = (world: World, known: object) =>
-  inTexts(preflight.judge(world, change, mastersOf(3), olds(known))).refusals;
+  inTexts(preflight.judge(world, change, mastersOf(3), decided(known))).refusals;
 
 const noEtcdThere = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
 const worlds: [string, World][] = [

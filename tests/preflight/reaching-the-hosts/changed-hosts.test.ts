@@ -2,13 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, RememberedHosts, World } from "../../../providers/change/world.ts";
 import { isReachable } from "../../../providers/openshift/host/facts.ts";
-import {
-  type LastUp,
-  currentIdentities,
-  identitiesInState,
-  identitiesToKeep,
-} from "../../../providers/preflight/host-identities.ts";
+import { type LastUp, currentIdentities, identitiesToKeep } from "../../../providers/preflight/host-identities.ts";
 import { checkChangedHosts } from "../../../providers/preflight/reaching-the-hosts/changed-hosts.ts";
+import { fieldOf } from "../../../providers/ledger/ledger.ts";
+import { noDecision } from "../../../providers/preflight/decision.ts";
 import { preflight } from "../../../providers/preflight/resource.ts";
 import {
   changeWithout,
@@ -52,12 +49,6 @@ describe("what is remembered", () => {
     assert.match(known[lb0]?.machine ?? "", /^[0-9a-f]{32}$/);
     assert.deepEqual(Object.keys(known).length, 6);
   });
-  it("goes through the state unchanged, and what is no such thing in it is nothing", () => {
-    assert.deepEqual(identitiesInState(JSON.parse(JSON.stringify(known))), known);
-    const odd = { a: 1, b: null, c: { machine: 7, member: "x'; rm" }, d: { machine: "ab", node: "ab", more: 1 } };
-    assert.deepEqual(identitiesInState(odd), { c: {}, d: { machine: "ab" } });
-    for (const none of [undefined, null, "text", 7]) assert.deepEqual(identitiesInState(none), {});
-  });
   it("one that cannot be asked keeps what it was, and so does one that left", () => {
     const state = unreachable(world, master(2));
     assert.deepEqual(identitiesToKeep(state, same, memory(known))[master(2)], known[master(2)]);
@@ -82,11 +73,11 @@ describe("what is remembered", () => {
     assert.deepEqual(currentIdentities(state, same)[master(1)], { member: memberIdOf(1), node });
     assert.deepEqual(refusals(state, change), []);
   });
-  it("the resource keeps it among its inputs, and judges by it", () => {
-    const olds = { masters: mastersOf(4), known };
-    assert.deepEqual(preflight.carry(world, same, {}, olds), { known });
-    assert.equal(preflight.judge(reinstalled(1), same, mastersOf(4), olds).refusals.length, 1);
-    assert.deepEqual(preflight.judge(reinstalled(1), same, mastersOf(4), { masters: mastersOf(4) }).refusals, []);
+  it("the resource keeps it in the ledger, and judges by it", () => {
+    const ledger = preflight.bind(world, same, noDecision);
+    assert.deepEqual(fieldOf(ledger, "identity"), known);
+    assert.equal(preflight.judge(reinstalled(1), same, mastersOf(4), { ...noDecision, ledger }).refusals.length, 1);
+    assert.deepEqual(preflight.judge(reinstalled(1), same, mastersOf(4), noDecision).refusals, []);
   });
 });
 

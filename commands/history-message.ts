@@ -1,0 +1,112 @@
+/** The message of an `up` in `pulumi stack history`: what the configuration asks for, compared with the stored ledger. */
+import { z } from "zod";
+import {
+  type Ledger,
+  type ListedOperation,
+  isReturn,
+  isUnfinished,
+  listOperations,
+} from "../providers/ledger/ledger.ts";
+import { parseLedger } from "../providers/ledger/parse.ts";
+import { type Request, requestsOf } from "../providers/ledger/requests.ts";
+import { addressesOfInput } from "../providers/lifecycle/inputs.ts";
+import { type Settings, checkSettings } from "../providers/settings.ts";
+import { firstOfList } from "../providers/text/quote.ts";
+
+/** The JSON that a pulumi command prints. */
+export type PulumiQuestion = (...words: readonly string[]) => Promise<unknown>;
+
+const configSchema = z.record(
+  z.string(),
+  z.object({ value: z.string().optional(), objectValue: z.unknown().optional() }),
+);
+const stateSchema = z.object({
+  deployment: z.object({
+    resources: z
+      .array(z.object({ type: z.string(), inputs: z.record(z.string(), z.unknown()).default({}) }))
+      .default([]),
+  }),
+});
+
+/**
+ * @param config the words that choose the configuration's file
+ * @throws Error where the state or the configuration cannot be read
+ */
+export async function historyMessage(ask: PulumiQuestion, config: readonly string[]): Promise<string> {
+  const [state, configured] = await Promise.all([ask("stack", "export"), ask("config", "--json", ...config)]);
+  const [first, last] = ["Preflight", "RetirementReport"].map((type) => ledgerOf(type, state));
+  return describeRun(first, last, listsIn(configured));
+}
+
+/** Only the keys that decide about hosts. The others may be secrets, which pulumi does not print. */
+function listsIn(configured: unknown): Settings {
+  const all = configSchema.parse(configured);
+  const lists = ["masters", "nodes", "etcd", "acknowledge"].map((key) => [
+    key,
+    all[`openshift-masters:${key}`]?.objectValue,
+  ]);
+  const balancers = z
+    .record(z.string(), z.object({ address: z.string().optional() }))
+    .safeParse(all["openshift-masters:loadBalancers"]?.objectValue);
+  return checkSettings({
+    ...(Object.fromEntries(lists) as object),
+    loadBalancers: Object.fromEntries(Object.entries(balancers.data ?? {}).filter(([, { address }]) => address)),
+    retireNodes: all["openshift-masters:retireNodes"]?.value === "true",
+  });
+}
+
+function ledgerOf(type: string, state: unknown): Ledger | undefined {
+  const stored = stateSchema.parse(state).deployment.resources.find((resource) => resource.type.endsWith(`:${type}`));
+  if (stored === undefined) return undefined;
+  const inputs = Object.fromEntries(
+    Object.entries(stored.inputs).map(([key, value]) => [key.replace(/^__/, ""), value]),
+  );
+  return parseLedger(inputs, {
+    masters: addressesOfInput(inputs["masters"]),
+    etcdHosts: addressesOfInput(inputs["etcdHosts"]),
+  });
+}
+
+function kindOf({ role, operation }: ListedOperation): Request["kind"] {
+  if (role === "node") return "retire node";
+  if (role === "etcd") return operation.direction === "out" ? "remove member" : "rejoin";
+  if (operation.direction === "out") return "retire";
+  return !isReturn(operation) ? "adopt" : operation.source === "archive" ? "replace" : "return";
+}
+
+const phrases: Readonly<Record<Request["kind"], (names: readonly string[]) => string>> = {
+  adopt: (names) => `adopt ${names.join(", ")}`,
+  return: (names) => `bring back ${names.join(", ")}`,
+  replace: (names) => `keep the masters, with a new machine for ${names.join(", ")}`,
+  retire: (names) => `retire ${names.join(", ")}`,
+  "remove member": (names) => `remove the etcd member of ${names.join(", ")}`,
+  rejoin: (names) => `join ${names.join(", ")} to etcd again`,
+  "retire node": (names) =>
+    `retire ${names.length === 1 ? "the node" : `${names.length} nodes:`} ${firstOfList(names, 10)}`,
+};
+
+/**
+ * @param first Preflight's ledger
+ * @param last that of the last resource, which has only the operations that a run has taken to their end
+ */
+export function describeRun(first: Ledger | undefined, last: Ledger | undefined, settings: Settings): string {
+  const count = Object.keys(settings.masters).length;
+  if (first === undefined || last === undefined) return `adopt ${count} ${count === 1 ? "master" : "masters"}`;
+  const requests = requestsOf(first, settings);
+  const finished = new Set(listOperations(last).map(({ operation }) => operation.id));
+  const resumed = listOperations(first)
+    .filter(
+      ({ role, operation }) =>
+        !finished.has(operation.id) && (isUnfinished(operation) || (role === "node" && operation.state === "done")),
+    )
+    .filter(
+      ({ name, role }) =>
+        !requests.some((request) => request.name === name) && !(role === "node" && name in settings.nodes),
+    )
+    .map((listed): Request => ({ name: listed.name, kind: kindOf(listed) }));
+  const parts = Object.entries(phrases).flatMap(([kind, phrase]) => {
+    const names = [...requests, ...resumed].flatMap((request) => (request.kind === kind ? [request.name] : []));
+    return names.length === 0 ? [] : phrase(names.toSorted());
+  });
+  return parts.length > 0 ? parts.join("; ") : "keep the masters as they are";
+}

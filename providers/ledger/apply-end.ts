@@ -1,0 +1,42 @@
+/** Writes the ends of operations on the masters. */
+import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { afterReturn } from "../change/returns.ts";
+import type { Step } from "../change/step.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
+import { mostFinishedLines } from "../openshift/master/probe.ts";
+import { sh } from "../text/quote.ts";
+import { messageOf } from "../text/refusal.ts";
+import { endLines } from "./ends.ts";
+
+/** Adds the lines, keeps the newest, and replaces the file as a whole. */
+export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
+  sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
+{ [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${mostFinishedLines} >"$f.new"
+for line in ${lines}; do grep -qxF -e "$line" "$f.new"; done
+mv -f "$f.new" "$f"`;
+
+/**
+ * One master is enough, since the next run reads them all.
+ * @param write puts the lines into the file on one master
+ * @throws Error if none has them
+ */
+export async function recordEndOn(
+  { change, session, say }: StepContext,
+  { ids }: Step<"record-end">,
+  write: (host: string, lines: readonly string[]) => Promise<unknown>,
+): Promise<void> {
+  const { decision, hasLeftBehind } = session.learnt;
+  const lines = endLines(ids, hasLeftBehind || decision?.hasSilentHosts === true);
+  const masters = stayingMasters(afterReturn(change));
+  const results = await Promise.allSettled(masters.map((host) => write(host, lines)));
+  const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
+  if (errors.length === masters.length)
+    throw new Error(`could not write ${masterPaths.finished} on any master: ${errors.join("; ")}`);
+  for (const error of errors) say(`the other masters have the record: ${error}`);
+}
+
+export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>
+  recordEndOn(context, step, async (host, lines) =>
+    hostOfChange(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 }),
+  );

@@ -1,0 +1,41 @@
+/**
+ * The ends of operations. Preflight runs first and cannot read the last resource's state, so the last step of a run
+ * writes them into a file on every master. The file can only close an operation, and a missing one refuses nothing.
+ */
+import type { Step } from "../change/step.ts";
+import type { Change, World } from "../change/world.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { stayingMasters } from "../openshift/host/roles.ts";
+import { type Ledger, updateOperations } from "./ledger.ts";
+
+declare module "../change/step.ts" {
+  interface Steps {
+    /** The ids differ between a preview and its `up`, so the plan does not show them. */
+    "record-end": { readonly ids: readonly string[] };
+  }
+}
+
+/** The line of an operation that left hosts behind. */
+const followUpLine = (id: string): string => `${id}+follow-up`;
+
+export const endLines = (ids: readonly string[], hasFollowUp: boolean): string[] =>
+  ids.map((id) => (hasFollowUp ? followUpLine(id) : id));
+
+export function planEnd(change: Change): Step[] {
+  const [host] = stayingMasters(change);
+  const { finishes: ids = [] } = change;
+  if (host === undefined || ids.length === 0) return [];
+  const title = `record the end of this change in ${masterPaths.finished} on every master`;
+  return [{ do: "record-end", host, ids, title }];
+}
+
+/** Closes the operations whose end a declared master has recorded. */
+export function withRecordedEnds(ledger: Ledger, { hosts }: World, { settings }: Change): Ledger {
+  const lines = new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
+  return updateOperations(ledger, ({ operation: { id, state } }) => {
+    if (state === "superseded") return undefined;
+    if (lines.has(id)) return { state: "ended" };
+    return lines.has(followUpLine(id)) ? { followUp: true } : undefined;
+  });
+}

@@ -1,0 +1,108 @@
+/** Decides the operations of a run, once, from the ledger, the configuration and the facts. */
+import { withSeenNames } from "../change/host-names.ts";
+import { usesFlannel } from "../change/planner.ts";
+import type { Change, World } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
+import { atRest, changeOf } from "../ledger/change.ts";
+import { withRecordedEnds } from "../ledger/ends.ts";
+import {
+  type Ledger,
+  type OperationRole,
+  fieldOf,
+  operationsOn,
+  withField,
+  withLines,
+  withOperations,
+} from "../ledger/ledger.ts";
+import { isReachable } from "../openshift/host/facts.ts";
+import { addressesOf } from "../openshift/host/roles.ts";
+import { sha256Hex } from "../text/sha256.ts";
+import type { Decision, Situation } from "./decision.ts";
+import { decideMembers } from "./etcd/member-changes.ts";
+import { releaseIdentities } from "./host-identities.ts";
+import { resumeInherited, unclearOperations } from "./inherited.ts";
+import { decideAdoptions } from "./list-of-masters/adoptions.ts";
+import { decideRetirements, refuseOldState } from "./list-of-masters/departures.ts";
+import { decideLateReturns, decideReturns } from "./list-of-masters/returns.ts";
+import { decideNodes } from "./nodes/departures.ts";
+import { shareRun } from "./shared-runs.ts";
+
+export interface DecisionFacts {
+  readonly world: World;
+  /** The change for which the world was collected: see `survey.ts`. */
+  readonly survey: Change;
+  /** The transcript shows that the last `up` did not reach its end. Only read for inherited operations. */
+  readonly wasInterrupted: boolean;
+}
+
+export interface DecisionContext {
+  /** Names this run, with its date. */
+  readonly run: string;
+  readonly isFirstRun: boolean;
+  /** The risks that were acknowledged at the last `up`. */
+  readonly acknowledged: readonly string[];
+}
+
+/** Flannel's files on nodes are edited when the nodes answer again, and etcd.conf when a member is back. */
+const hasSilentHostsIn = (world: World, { down }: Change): boolean =>
+  down !== undefined || (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
+
+export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionContext): Decision {
+  const { world, survey } = facts;
+  const { settings } = survey;
+  const newId = (role: OperationRole, name: string): string =>
+    `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
+  const known = resumeInherited(withRecordedEnds(stored, world, survey), facts, newId);
+  /** The declared hosts, of which these masters come back. */
+  const declared = (returning: Ledger): Change => {
+    const change = changeOf(returning, settings);
+    return withSeenNames(world, { ...change, called: { ...fieldOf(known, "names"), ...survey.called } } as Change);
+  };
+  const surveyed: Situation = {
+    ledger: known,
+    world,
+    change: declared(atRest(known)),
+    isFirstRun: context.isFirstRun,
+    hasSilentHosts: hasSilentHostsIn(world, survey),
+    newId,
+  };
+
+  // who comes back is decided first: all other decisions are about the masters that remain
+  const returns = decideReturns(surveyed);
+  const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
+  const change = declared(
+    withOperations(atRest(known), "master", { ...operationsOn(atRest(known), "master"), ...openReturns }),
+  );
+  const situation = { ...surveyed, change };
+  const retirements = decideRetirements(situation, survey);
+  const lateReturns = decideLateReturns(situation, returns);
+  const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
+  const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
+  const members = decideMembers(situation, masters, retirements.candidates);
+  const nodes = decideNodes(situation);
+
+  let ledger = withOperations(withOperations(known, "master", masters), "etcd", members);
+  ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
+  ledger = withField(ledger, "identity", releaseIdentities(known, ledger, world, change));
+  ledger = withLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
+  const shared = shareRun(ledger, situation, nodes.present);
+  const unclear = unclearOperations(shared.ledger);
+  const wrongHosts = [...retirements.refusals, ...nodes.refusals];
+  const refusals = wrongHosts.length > 0 ? wrongHosts : refuseOldState(retirements, nodes.deleted, situation);
+  return {
+    ledger: shared.ledger,
+    stored,
+    acknowledged: context.acknowledged,
+    refusals: refusals.length > 0 ? refusals : shared.refusals,
+    unclear,
+    remarks: {
+      notes: [...unclear.map(({ message }) => message), ...nodes.notes],
+      left: [...shared.left, ...nodes.left],
+    },
+    named: retirements.named,
+    over: retirements.over,
+    presentNodes: nodes.present,
+    knewNodes: Object.keys(fieldOf(stored, "node")).length > 0,
+    hasSilentHosts: surveyed.hasSilentHosts,
+  };
+}

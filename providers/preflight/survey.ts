@@ -1,0 +1,44 @@
+/** Collects the facts for a decision: from every host that the configuration or an unfinished operation is about. */
+import { filterKeys, mapValues } from "../collections.ts";
+import { atRest, changeOf, withRetirements } from "../ledger/change.ts";
+import { type Ledger, isUnfinished, listOperations } from "../ledger/ledger.ts";
+import { addedMasters, begunRetirements, deletedMasters, deletedNodes, rejoinCandidates } from "../ledger/requests.ts";
+import type { Session } from "../lifecycle/session.ts";
+import { withoutEtcdRole } from "../openshift/host/roles.ts";
+import type { DecisionFacts } from "./decide.ts";
+import { nodeIndexOf } from "./nodes/known-nodes.ts";
+
+export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: boolean): Promise<DecisionFacts> {
+  const { settings } = session;
+  const arrivals = listOperations(ledger).filter(
+    ({ operation }) => operation.direction === "in" && isUnfinished(operation),
+  );
+  const added = isFirstRun ? [] : addedMasters(ledger, settings);
+  const joins = rejoinCandidates(ledger, settings);
+  const deleted = deletedMasters(ledger, settings);
+  const begun = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
+  const change = changeOf(withRetirements(atRest(ledger), { ...begun, ...deleted }), settings);
+
+  // the cluster is queried through the first master that answers, so those that may be out of it come last
+  const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);
+  const declared = withoutEtcdRole(change.stays, joins);
+  const stays = { ...filterKeys(declared, (name) => !doubtful.has(name)), ...declared };
+  const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
+  const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...change.logIns };
+  const asks = isFirstRun ? (["undeclared"] as const) : doubtful.size > 0 ? (["allNodes"] as const) : [];
+  const wanted = { ...change, stays, logIns, ...(joins.length > 0 && { joins }) };
+  const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), asks);
+
+  // without its Node, only the machine at a node's address can show whether the address is still that node's
+  const index = nodeIndexOf(world);
+  const withoutNode = filterKeys(nodes, (name) => {
+    const { node, machine } = ledger.hosts[name]?.node ?? {};
+    return machine !== undefined && index?.byName.has(node ?? name) === false && !(name in world.hosts);
+  });
+  const isUnclear = arrivals.some(({ operation }) => operation.inherited === true);
+  return {
+    survey,
+    world: { ...world, hosts: { ...world.hosts, ...(await session.hosts(withoutNode)) } },
+    wasInterrupted: isUnclear && (await session.driver.probes.wasLastRunInterrupted(session.archive)),
+  };
+}

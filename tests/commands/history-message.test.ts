@@ -1,0 +1,93 @@
+/** The message of an `up` in the stack's history, from the states that the simulated cluster leaves. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { it } from "node:test";
+import { historyMessage } from "../../commands/history-message.ts";
+import { newMachineRisk } from "../../simulator/config.ts";
+import { failAt, killAt } from "../../simulator/interruption.ts";
+import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
+import { shortName } from "../../simulator/model/texts.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { asFormat2 } from "../../simulator/released-state.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { etcdName, masterName, nodeName, quickUp } from "../simulation/support.ts";
+
+const [m2, m3, node0, node1] = [masterName(2), masterName(3), nodeName(0), nodeName(1)];
+
+const exported = ({ state }: Stack): unknown => ({
+  resources: Object.entries(state.resources).map(([label, { inputs }]) => ({ type: `openshift:${label}`, inputs })),
+});
+
+/** With the answers that `pulumi config --json` and `pulumi stack export` give. */
+async function messageOf(stack: Stack, deployment = exported(stack)): Promise<string> {
+  const config = Object.entries(stack.config).map(([key, value]: [string, unknown]): [string, object] => [
+    `openshift-masters:${key}`,
+    { value: JSON.stringify(value), ...(typeof value === "object" && { objectValue: value }) },
+  ]);
+  const answers = { stack: { deployment }, config: { ...Object.fromEntries(config), "other:key": { secret: true } } };
+  return shortName(await historyMessage((verb) => Promise.resolve(answers[verb as keyof typeof answers]), []));
+}
+
+const adopted = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true });
+const idle = "keep the masters as they are";
+
+it("has each operation, again after an interruption, and not after its end", async () => {
+  const stack = await adopted();
+  const operations: [edit: () => unknown, message: string][] = [
+    [() => stack.putLine(m3, { etcd: false }), "remove the etcd member of master-3"],
+    [() => stack.putLine(m3), "join master-3 to etcd again"],
+    [() => stack.deleteLine(m3), "retire master-3"],
+    [() => stack.putLine(m3), "bring back master-3"],
+    [
+      () => stack.acknowledge(newMachineRisk(reinstall(stack.cluster, site.master(2)))),
+      "keep the masters, with a new machine for master-2",
+    ],
+    [() => stack.deleteLine(node1), "retire the node node-1"],
+    [() => stack.putLine(addMaster(stack.cluster, site.master(4)).name), "adopt master-4"],
+  ];
+  for (const [edit, message] of operations) {
+    edit();
+    assert.equal(await messageOf(stack), message);
+    await quickUp(stack, killAt("prove-cluster"));
+    assert.equal(await messageOf(stack), message);
+    await quickUp(stack);
+    assert.equal(await messageOf(stack), idle, `after: ${message}`);
+  }
+});
+
+it("has several operations, and an operation that is reversed only as its reversal", async () => {
+  const stack = (await adopted()).deleteLine(m3).deleteLine(node0).deleteLine(node1);
+  assert.equal(await messageOf(stack), "retire master-3; retire 2 nodes: node-0, node-1");
+  await quickUp(stack.putLine(node0).putLine(node1), failAt("drain"));
+  assert.equal(await messageOf(stack.putLine(m3)), "bring back master-3");
+});
+
+it("does not retire a node whose line is renamed or moved, or without `retireNodes`", async () => {
+  const { address } = site.node(1);
+  for (const edit of [
+    (stack: Stack) => stack.putLine("other.example.com", { address }, "nodes"),
+    (stack: Stack) => stack.putLine(node1, { address }, "etcd"),
+    (stack: Stack) => stack.putLine("lb-9.example.com", { address }, "loadBalancers"),
+    (stack: Stack) => stack.configure({ retireNodes: false }),
+  ])
+    assert.equal(await messageOf(edit((await adopted()).deleteLine(node1))), idle);
+});
+
+it("has an etcd host, and one that was a node too", async () => {
+  const stack = await adoptedStack({ members: [0, 1, 2].map(site.etcd) }, { retireNodes: true });
+  await quickUp(stack.putLine(etcdName(2), {}, "nodes"));
+  assert.equal(await messageOf(stack.copy().deleteLine(etcdName(2), "nodes")), "retire the node etcd-2");
+  assert.equal(await messageOf(stack.deleteLine(etcdName(2), "etcd")), "remove the etcd member of etcd-2");
+});
+
+it("is derived from an empty state, and from those of earlier releases", async () => {
+  const stack = await adopted();
+  assert.equal(await messageOf(stack, {}), "adopt 4 masters");
+  assert.equal(await messageOf(stack.restoreState(asFormat2(stack.state)).deleteLine(m2)), "retire master-2");
+  for (const name of ["released-3785390.json", "released-ede7d90.json"]) {
+    const text = readFileSync(join(import.meta.dirname, "../fixtures/states", name), "utf8");
+    const { checkpoint } = JSON.parse(text) as { checkpoint: { latest: unknown } };
+    assert.match(await messageOf(stack, checkpoint.latest), /retire master-2$/, name);
+  }
+});

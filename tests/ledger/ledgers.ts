@@ -1,0 +1,22 @@
+/** Ledgers and decisions for tests that run a resource without Preflight. */
+import { withRetirements } from "../../providers/ledger/change.ts";
+import { type Ledger, emptyLedger, removalsOn } from "../../providers/ledger/ledger.ts";
+import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
+import { filterKeys } from "../../providers/collections.ts";
+import type { HostAddresses } from "../../providers/openshift/host/facts.ts";
+import { addressesOf } from "../../providers/openshift/host/roles.ts";
+import { type Decision, noDecision } from "../../providers/preflight/decision.ts";
+
+export const retiring = (masters: HostAddresses): Ledger => withRetirements(emptyLedger, masters);
+
+export const decisionToRetire = (masters: HostAddresses, more: Partial<Decision> = {}): Decision => ({
+  ...noDecision,
+  ledger: retiring(masters),
+  ...more,
+});
+
+/** The masters whose retirements have this state, in a resource's inputs or in a decision. */
+export const retirementsIn = (holder: Inputs | Decision | undefined, state = "open"): HostAddresses =>
+  addressesOf(
+    filterKeys(removalsOn((holder?.ledger ?? emptyLedger) as Ledger, "master"), (_name, each) => each.state === state),
+  );

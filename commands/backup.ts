@@ -13,7 +13,7 @@ import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { hostsInService } from "../providers/master-backup/in-service.ts";
 import { planBackups } from "../providers/master-backup/plan.ts";
 import { masterBackup } from "../providers/master-backup/resource.ts";
-import { stayingMasters } from "../providers/openshift/host/roles.ts";
+import { stayingMasters } from "../providers/openshift/host/change-hosts.ts";
 import { countedNoun } from "../providers/pages/layout.ts";
 import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { showProgress, withProgress } from "../tools/say.ts";

@@ -12,6 +12,10 @@ export function mapValues<T, U>(map: ByName<T>, change: (value: T, key: string) 
   return result;
 }
 
+/** The value of an own property: a host may be called `constructor`. */
+export const ownValue = <T>(map: ByName<T>, key: string): T | undefined =>
+  Object.hasOwn(map, key) ? map[key] : undefined;
+
 /** Sets an own property, whatever the key. Assigning to `__proto__` would set the prototype. */
 function setKey<T>(map: Record<string, T>, key: string, value: T): void {
   if (key === "__proto__")

@@ -18,8 +18,15 @@ import { planNodeRemoval } from "../providers/node-removal/plan.ts";
 import { decideRemovals } from "../providers/openshift/etcd/quorum.ts";
 import { HaproxyConfig } from "../providers/openshift/haproxy/config.ts";
 import { canSetState } from "../providers/openshift/haproxy/switch.ts";
+import { withLeaving, withRetired, withStaying } from "../providers/openshift/host/change-edits.ts";
+import {
+  leavingHostNames,
+  leavingHosts,
+  stayingHosts,
+  stayingMasters,
+} from "../providers/openshift/host/change-hosts.ts";
 import { type ServiceFacts, isReachable } from "../providers/openshift/host/facts.ts";
-import { type Role, addressesOf, asMasters, stayingMasters } from "../providers/openshift/host/roles.ts";
+import { type Role, addressesOf, asMasters } from "../providers/openshift/host/roles.ts";
 import { planEndpoints, withdrawCommands } from "../providers/service-endpoints/plan.ts";
 import type { Settings } from "../providers/settings.ts";
 import { planStaticPods } from "../providers/static-pods/plan.ts";
@@ -216,7 +223,7 @@ describe("4→3: each planner's steps", () => {
     assert.deepEqual(new Set(steps.map((step) => step.do)), new Set(["edit"]));
     const done = steps.reduce((state, step) => worldAfter(state, step), world);
     assert.deepEqual(planMasterConfig(done, later), []);
-    const next = { ...later, leaves: {}, retired: addressesOf(later.leaves) };
+    const next = withRetired(withLeaving(later, {}), addressesOf(leavingHosts(later)));
     assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));
     assert.match((judge(done, next, mastersOf(3)).left ?? []).join(), /start no etcd on master-/);
     assert.deepEqual(
@@ -264,7 +271,7 @@ describe("4→3: each planner's steps", () => {
   });
 
   it("the inventory: once they have left, nothing is edited, and nobody has to be able to read it", () => {
-    const since: Change = { ...change, leaves: {}, retired: addressesOf(change.leaves) };
+    const since: Change = withRetired(withLeaving(change, {}), addressesOf(leavingHosts(change)));
     assert.deepEqual(planInventory(world, since), []);
     assert.deepEqual(planInventory({ ...world, inventory: { unreachable: "no such file" } }, since), []);
     assert.throws(() => planInventory({ ...world, inventory: { unreachable: "no such file" } }, change), Unanswered);
@@ -328,9 +335,9 @@ describe("4→3: each planner's steps", () => {
 
 describe("a host that leaves does so in its roles", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const { address } = change.leaves[master(3)] ?? assert.fail();
+  const { address } = leavingHosts(change)[master(3)] ?? assert.fail();
   const stepsIn = (plan: Planner, roles: readonly Role[]): string[] =>
-    briefSteps(plan(world, { ...change, leaves: { [master(3)]: { address, roles } } }));
+    briefSteps(plan(world, withLeaving(change, { [master(3)]: { address, roles } })));
   const byRole: readonly [Role, ...string[]][] = [
     [
       "master",
@@ -378,7 +385,7 @@ describe("nothing leaves: nothing to do", () => {
 describe("what is already so is no step", () => {
   const run = (count: number, leaving: number[], leader = 0) => {
     const { change } = removalPlanOf(count, leaving);
-    return { world: healthyWorld(count, Object.keys(change.leaves), leader), change };
+    return { world: healthyWorld(count, leavingHostNames(change), leader), change };
   };
 
   it("once a resource's steps are done it has none, and no other has more than before", () => {
@@ -797,7 +804,7 @@ describe("the leader leaves", () => {
     assert.equal(planMembership(healthyWorld(4, [master(3)], 1), change)[0]?.do, "remove-member"));
   it("to the first healthy survivor, not to another one that leaves", () => {
     const { change: two } = removalPlanOf(5, [0, 1]);
-    const moves = planMembership(ofEtcd("3.4.27", healthyWorld(5, Object.keys(two.leaves), 1)), two).flatMap((step) =>
+    const moves = planMembership(ofEtcd("3.4.27", healthyWorld(5, leavingHostNames(two), 1)), two).flatMap((step) =>
       step.do === "move-leader" ? [[step.host, step.member, step.to]] : [],
     );
     assert.deepEqual(moves, [[master(1), memberIdOf(1), memberIdOf(2)]]);
@@ -851,7 +858,7 @@ describe("several leave: the dead before the living, the leader last", () => {
   for (const [what, count, leaving, leader, arrange, order] of cases)
     it(what, () => {
       const { change } = removalPlanOf(count, leaving, acknowledge);
-      const world = arrange(ofEtcd("3.4.27", healthyWorld(count, Object.keys(change.leaves), leader)));
+      const world = arrange(ofEtcd("3.4.27", healthyWorld(count, leavingHostNames(change), leader)));
       const removals = planMembership(world, change).filter((step) => step.do === "remove-member");
       assert.deepEqual(
         removals.map(({ member }) => member),
@@ -861,7 +868,7 @@ describe("several leave: the dead before the living, the leader last", () => {
       assert.ok(isReachable(view) && view.etcd !== undefined);
       const members = observedMembers(world, change, view.etcd);
       assert.deepEqual(
-        decideRemovals({ members, leaving: Object.keys(change.leaves), acknowledge }).order,
+        decideRemovals({ members, leaving: leavingHostNames(change), acknowledge }).order,
         order.map(master),
       );
       // the one that leads moves its leadership right before it goes, at the very end
@@ -1140,7 +1147,7 @@ describe("the snapshot and the stats socket", () => {
       status: status && { ...status, endpoint: "https://127.0.0.1:2379" },
     }));
     assert.deepEqual(endpoint(renamed, change), ["https://192.168.55.13:2379"]);
-    const six = { ...change, stays: { ...change.stays, ...asMasters({ [master(2)]: "fd00::13" }) } };
+    const six = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(2)]: "fd00::13" }) });
     const asked = withFile(world, master(2), "manifest", () => etcdManifestText("https://[FD00::13]:2379"));
     assert.deepEqual(endpoint(asked, six), ["https://[FD00::13]:2379"]);
     assert.deepEqual(endpoint(withMaster(world, master(2), { files: {} }), six), ["https://[fd00::13]:2379"]);

@@ -8,8 +8,10 @@ import { changeOf, withRetirements } from "../../providers/ledger/change.ts";
 import { emptyLedger } from "../../providers/ledger/ledger.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
+import { withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { allWithRole, hostNamesOf, leavingHosts, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
-import { addressesOf, allWithRole } from "../../providers/openshift/host/roles.ts";
+import { addressesOf } from "../../providers/openshift/host/roles.ts";
 import { etcdNow, standingNow } from "../../providers/pages/cluster-standing.ts";
 import { outlineOf } from "../../providers/pages/outline.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
@@ -114,7 +116,7 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
   const members = etcdNow(world, change) ?? [];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
-    const { node, others = [] } = change.called?.[name] ?? {};
+    const { node, others = [] } = hostNamesOf(change)[name] ?? {};
     const member = members.find((candidate) => candidate.name === name);
     const common = {
       name,
@@ -155,7 +157,7 @@ export const diagnosisOf = (
 ): Diagnosis => ({
   format: 1,
   made: made.toISOString(),
-  standing: standingNow(world, { ...change, stays: { ...change.stays, ...change.leaves } }),
+  standing: standingNow(world, withStaying(change, { ...stayingHosts(change), ...leavingHosts(change) })),
   hosts: masters.flatMap(({ name }) => hosts.find((host) => host.name === name) ?? []),
   masters: [...masters],
 });

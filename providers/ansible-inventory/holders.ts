@@ -9,7 +9,8 @@ import {
 } from "../certificate-authority/keeper.ts";
 import { afterReturn } from "../change/returns.ts";
 import type { Change, World } from "../change/world.ts";
-import { identityOf, returningMasters } from "../openshift/host/identity.ts";
+import { leavingHostNames, returningMasters } from "../openshift/host/change-hosts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import type { FirstOfGroup } from "../openshift/inventory/edit.ts";
 import { firstsWithout } from "./leaving.ts";
 
@@ -20,7 +21,7 @@ export const authorityHolders = (world: World, change: Change): FirstOfGroup[] =
   });
 
 export const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
-  firstsWithout(Object.keys(change.leaves), change, authorityHolders(world, change));
+  firstsWithout(leavingHostNames(change), change, authorityHolders(world, change));
 
 /**
  * A master that comes back may be first again, unless the CA that it handed over has signed since, or a removal in the

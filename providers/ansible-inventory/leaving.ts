@@ -1,6 +1,6 @@
 /** The hosts that leave, as the inventory sees them. */
-import { type KnownHosts, identityOf } from "../openshift/host/identity.ts";
-import { hasRole } from "../openshift/host/roles.ts";
+import { type KnownHosts, leavesAs, leavingHostNames, stayingHosts } from "../openshift/host/change-hosts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import type { FirstOfGroup, LeavingIdentity } from "../openshift/inventory/edit.ts";
 import { type Inventories, namesInInventory } from "../openshift/inventory/files.ts";
 import { groupsBesideEtcd } from "../openshift/inventory/model/leave-group.ts";
@@ -9,22 +9,22 @@ import { firstOfList } from "../text/quote.ts";
 /** So many hosts or paths are named in a title. */
 export const mostInTitle = 5;
 
-export const leavesAsNode = (name: string, { leaves }: Pick<KnownHosts, "leaves">): boolean =>
-  hasRole(leaves, name, "node") && !hasRole(leaves, name, "master");
+export const leavesAsNode = (name: string, change: KnownHosts): boolean =>
+  leavesAs(name, change, "node") && !leavesAs(name, change, "master");
 
 /** Masters and nodes leave every group, but a node that keeps its member stays in `[etcd]`; others leave that alone. */
 export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
-  Object.keys(change.leaves).map((name) => ({
+  leavingHostNames(change).map((name) => ({
     ...identityOf(name, change),
-    ...(!hasRole(change.leaves, name, "master", "node") && { onlyEtcd: true }),
-    ...(leavesAsNode(name, change) && Object.hasOwn(change.stays, name) && { keepsEtcd: true }),
+    ...(!leavesAs(name, change, "master", "node") && { onlyEtcd: true }),
+    ...(leavesAsNode(name, change) && Object.hasOwn(stayingHosts(change), name) && { keepsEtcd: true }),
   }));
 
 /** Those of which the inventory keeps no line. */
 export const leavingWholly = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
   leavingIdentities(change).filter((host) =>
     host.onlyEtcd
-      ? !(host.name in change.stays) &&
+      ? !(host.name in stayingHosts(change)) &&
         [...namesInInventory(all, host)].every((name) => groupsBesideEtcd(all, name).length === 0)
       : host.keepsEtcd !== true,
   );

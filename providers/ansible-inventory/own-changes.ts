@@ -1,6 +1,15 @@
 /** Finds the edits that an earlier run made and did not commit, by making them again on the committed files. */
 import { withNamesOfNodes } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
+import { withHostNames, withLeaving, withNodesLeaving } from "../openshift/host/change-edits.ts";
+import {
+  hostNamesOf,
+  isLeaving,
+  leavingHosts,
+  removedMembers,
+  retiredMasters,
+  retiredNodeBindings,
+} from "../openshift/host/change-hosts.ts";
 import { fileFromBytes } from "../openshift/host/facts.ts";
 import { addressesOf, asMasters, asNodes } from "../openshift/host/roles.ts";
 import type { LeavingIdentity } from "../openshift/inventory/edit.ts";
@@ -38,12 +47,15 @@ export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): 
 
 /** The change with all that ever left among those that leave. */
 export function withEarlierLeaving(change: Change): Change {
-  const nodes = asNodes(addressesOf(change.nodesOut ?? {}));
-  return {
-    ...change,
-    leaves: { ...change.membersOut, ...nodes, ...asMasters(change.retired ?? {}), ...change.leaves },
-    called: withNamesOfNodes(change.called ?? {}, { ...change, leavingNodes: nodes }),
+  const nodes = asNodes(addressesOf(retiredNodeBindings(change)));
+  const leaving = {
+    ...removedMembers(change),
+    ...nodes,
+    ...asMasters(retiredMasters(change)),
+    ...leavingHosts(change),
   };
+  const names = hostNamesOf(withNamesOfNodes(withNodesLeaving(change, nodes), hostNamesOf(change)));
+  return withHostNames(withLeaving(change, leaving), names);
 }
 
 /** The host is in a group that it leaves. */
@@ -75,7 +87,7 @@ function replayRemovals(inventory: InventoryFacts, world: World, change: Change)
   const ever = withEarlierLeaving(change);
   const isGone = (host: LeavingIdentity): boolean => !isListed(inventory.texts.read(), host);
   const listed = leavingIdentities(ever).filter(
-    (host) => isListed(before.read(), host) && (host.name in change.leaves || isGone(host)),
+    (host) => isListed(before.read(), host) && (isLeaving(host.name, change) || isGone(host)),
   );
   return finishedOrAll(listed, isGone).flatMap((hosts) => {
     const out = hosts.map(({ name }) => name);

@@ -2,7 +2,7 @@
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
-import { hasRole } from "../openshift/host/roles.ts";
+import { staysAs } from "../openshift/host/change-hosts.ts";
 import { type InventoryFacts, editableFiles } from "../openshift/inventory/facts.ts";
 import type { NamedText } from "../openshift/inventory/files.ts";
 import { firstOfList } from "../text/quote.ts";
@@ -45,12 +45,12 @@ function describeEarlierEdit({ out, back }: EditedHosts, change: Change): string
 }
 
 /** `a retired; b put back`. */
-function commitSubject(edits: readonly EditedHosts[], { stays }: Change): string {
+function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   const out = [...new Set(edits.flatMap((edit) => edit.out))];
   const back = [...new Set(edits.flatMap((edit) => edit.back))];
   const part = (names: readonly string[], what: string): string[] =>
     names.length === 0 ? [] : [`${firstOfList(names, mostInTitle)} ${what}`];
-  const left = out.every((name) => hasRole(stays, name, "master")) ? "out of etcd" : "retired";
+  const left = out.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
   return [...part(out, left), ...part(back, "put back")].join("; ");
 }
 

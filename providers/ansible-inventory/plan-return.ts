@@ -2,9 +2,9 @@
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
+import { returningMasters, staysAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { identityOf, returningMasters } from "../openshift/host/identity.ts";
-import { hasRole } from "../openshift/host/roles.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import { type InventoryFacts, hostVarsOf, placeOfHostVars } from "../openshift/inventory/facts.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { holdersAfterReturn } from "./holders.ts";
@@ -30,9 +30,11 @@ const missingIn = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEnt
 export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>
   namesOfEntries(missingIn(inventory, change));
 
-function isWorkingMaster(world: World, name: string, { stays }: Change): boolean {
+function isWorkingMaster(world: World, name: string, change: Change): boolean {
   const facts = world.hosts[name];
-  return isReachable(facts) && facts.readiness.ready && (!hasRole(stays, name, "etcd") || facts.etcd?.healthy === true);
+  return (
+    isReachable(facts) && facts.readiness.ready && (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true)
+  );
 }
 
 const describeReturn = ({ copies, added }: FileWithMasters, hosts: readonly string[]): string =>

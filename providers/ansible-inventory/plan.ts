@@ -2,6 +2,7 @@
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { leavingHostNames, stayingHosts } from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, fileWithText, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
 import type { EditedInventories, FileEdit } from "../openshift/inventory/edit.ts";
@@ -71,7 +72,7 @@ export function planRemoval(
 ): InventoryPlan {
   if (nobodyLeaves(change)) return { first: [], edits: [], last: [] };
   return refusedAt(`${inventoryHost(change)}: ${inventoryPlace(inventory)}`, () => {
-    const out = Object.keys(change.leaves);
+    const out = leavingHostNames(change);
     const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
       path: edit.path,
       text: edit.text,
@@ -144,15 +145,15 @@ function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<strin
   if (hosts.size === 0) return new Set();
   const all = texts.read();
   const byLines = joinInventories(all.files, nothingBeside);
-  const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in change.stays));
+  const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in stayingHosts(change)));
   const leaving = leavingWholly(all, change);
-  const isLeaving = anyHostMatcher(leaving);
+  const isLeavingHost = anyHostMatcher(leaving);
   return new Set([
     ...leaving.flatMap((host) => {
       const known = unlessRefused(() => namesInInventory(byLines, host));
       return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
     }),
-    ...unlisted.filter(([, variables]) => isLeaving(ansibleHostIn(variables))).map(([name]) => name),
+    ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),
   ]);
 }
 

@@ -1,8 +1,16 @@
 /** The masters that the inventory lacks, and its texts with their lines from the kept copies. */
 import type { Change } from "../change/world.ts";
+import {
+  type KnownHosts,
+  rejoiningMasters,
+  returningHosts,
+  returningMasters,
+  stayingMasters,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import { fileWithText } from "../openshift/host/facts.ts";
-import { type HostIdentity, type KnownHosts, identityOf, returningMasters } from "../openshift/host/identity.ts";
-import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
+import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { type FirstOfGroup, restoreNames } from "../openshift/inventory/edit.ts";
 import type { InventoryFileFacts } from "../openshift/inventory/facts.ts";
 import {
@@ -36,9 +44,9 @@ export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
 ];
 
 /** A master whose member is down stays without the role `etcd`, so only its line tells that it has none. */
-const isWithoutMember = (name: string, { settings, returns = {} }: DeclaredHosts): boolean =>
-  (settings !== undefined && mastersWithoutEtcd(settings).includes(name)) ||
-  (Object.hasOwn(returns, name) && !hasRole(returns, name, "etcd"));
+const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
+  (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
+  (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));
 
 /** `[masters]` must list every master; `[etcd]` those whose members join or come back. @throws Refusal */
 export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
@@ -50,7 +58,7 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
     );
     return [...new Set(names)].filter((name) => !listed.includes(name)).map((name) => ({ name, group }));
   };
-  const members = [...(change.joins ?? []), ...Object.keys(withRole(change.returns ?? {}, "etcd"))];
+  const members = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
   return [
     ...lacking("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
     ...lacking(
@@ -236,7 +244,7 @@ function isDue(
   now: InventoryFileTexts,
   change: Change,
 ): boolean {
-  const hasMember = hasRole(change.stays, name, "etcd") && !isWithoutMember(name, change);
+  const hasMember = staysAs(name, change, "etcd") && !isWithoutMember(name, change);
   const isWanted =
     missing.some((entry) => entry.name === name && entry.group === group) ||
     (group === "etcd" && hasMember && (now.read().resolved.groups.get(group)?.hosts.length ?? 0) > 0);

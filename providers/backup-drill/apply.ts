@@ -2,7 +2,7 @@
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { backUp } from "../master-backup/apply.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingAs } from "../openshift/host/change-hosts.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { Refusal } from "../text/refusal.ts";
@@ -14,7 +14,7 @@ export async function applyDrill(context: StepContext, step: Step<"drill">): Pro
   const { session, change, say } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
-    Object.keys(withRole(change.stays, role)).map((name) => hostOfChange(context, name));
+    Object.keys(stayingAs(change, role)).map((name) => hostOfChange(context, name));
   const { report, code = "drill-failed" } = await drillBackups({
     archive: session.archive,
     set: session.set,

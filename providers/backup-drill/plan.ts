@@ -2,7 +2,7 @@
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { planBackups } from "../master-backup/plan.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
+import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { drillProgramNames, keptProgramsFolder } from "./programs.ts";
 
 declare module "../change/step.ts" {

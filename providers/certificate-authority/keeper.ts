@@ -6,9 +6,18 @@
 import type { ArchivedAuthority, AuthorityName } from "../archive/archived-authority.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
+import { onlyLeavingAs, withLeaving } from "../openshift/host/change-edits.ts";
+import {
+  allWithRole,
+  isLeaving,
+  leavingHostNames,
+  membersDown,
+  stayingAs,
+  stayingMasters,
+} from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { type Role, allWithRole, leavingAs, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import type { Role } from "../openshift/host/roles.ts";
 import { hostsInGroupOrder } from "../openshift/inventory/files.ts";
 import type { AuthorityFacts, MasterFacts } from "../openshift/master/facts.ts";
 import { unlessRefused } from "../text/refusal.ts";
@@ -65,8 +74,8 @@ export interface Custody {
 }
 
 /** Hosts that stay and may hold it: etcd's is on a host of etcd. */
-export const keepersOf = ({ stays }: Change, name: AuthorityName): HostAddresses =>
-  withRole(stays, authorityDetails[name].role);
+export const keepersOf = (change: Change, name: AuthorityName): HostAddresses =>
+  stayingAs(change, authorityDetails[name].role);
 
 /** A serial's number; undefined when it is no hexadecimal one. */
 export const serialNumberOf = ({ serial }: AuthorityFacts): bigint | undefined =>
@@ -86,7 +95,7 @@ const isAsNewAs = (holding: Holding, other: Holding): boolean =>
 
 /** The change as far as it bears on an authority: a host that only leaves etcd keeps what it has of OpenShift's. */
 export const changeForAuthority = (change: Change, name: AuthorityName): Change =>
-  leavingAs(change, authorityDetails[name].role);
+  onlyLeavingAs(change, authorityDetails[name].role);
 
 export function custodyOf(world: World, whole: Change, name: AuthorityName): Custody {
   const change = changeForAuthority(whole, name);
@@ -95,7 +104,7 @@ export function custodyOf(world: World, whole: Change, name: AuthorityName): Cus
   const held = order.flatMap((host) => holdingsOn(world, host, name));
   const kept = held.filter(({ host }) => host in keepers);
   const good = held.filter(isUsableHolding);
-  const archived = Object.keys(change.leaves).flatMap((host) => archivedHoldings(world, change, host, name));
+  const archived = leavingHostNames(change).flatMap((host) => archivedHoldings(world, change, host, name));
   // an archive with a different authority than the staying hosts have is outdated
   const useful = archived.filter(
     (holding) =>
@@ -106,11 +115,11 @@ export function custodyOf(world: World, whole: Change, name: AuthorityName): Cus
   const isLost = useful.length === 0 && deadHolderOf(world, change) !== undefined;
   const made = isLost && held.length === 0 && name === "openshift" ? newSerial(world, change) : [];
   const holder = newest ?? made[0];
-  const leaving = [...held.filter(({ host }) => host in change.leaves), ...useful, ...made].filter(isUsableHolding);
+  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...useful, ...made].filter(isUsableHolding);
   const handOvers = holder === undefined ? [] : neededHandOvers(change, name, { order, held, leaving, holder, isLost });
   const changesHands =
     holder !== undefined &&
-    (isLost || (order[0] ?? "") in change.leaves || leaving.some((holding) => isAsNewAs(holding, holder)));
+    (isLost || isLeaving(order[0] ?? "", change) || leaving.some((holding) => isAsNewAs(holding, holder)));
   return {
     name,
     order,
@@ -125,7 +134,7 @@ export const authorityLost = "authority-lost";
 /** The dead host that took it along, where that is acknowledged. */
 const deadHolderOf = (world: World, change: Change): string | undefined =>
   change.settings.acknowledge.includes(authorityLost)
-    ? Object.keys(change.leaves).find((host) => !isReachable(world.hosts[host]))
+    ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
     : undefined;
 
 /**
@@ -179,7 +188,7 @@ function archivedHoldings(world: World, change: Change, host: string, name: Auth
 /** The declared hosts as the inventory lists them; when it cannot say, as they are declared. */
 function authorityOrder(world: World, change: Change, name: AuthorityName): string[] {
   const { role, group } = authorityDetails[name];
-  const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? (change.down ?? []) : [])];
+  const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
   const listed = listedHosts(world, group, hosts, change);
   return [...listed, ...hosts.filter((host) => !listed.includes(host))];
 }
@@ -213,19 +222,19 @@ function neededHandOvers(
   const isAsNew = (holding: Holding | undefined) => holding !== undefined && isAsNewAs(holding, holder);
   const has = (host: string) => isAsNew(newest(host));
   const to = (target: string): HandOver => ({ source: holder, target, replaces: newest(target) });
-  const wasFirst = (order[0] ?? "") in change.leaves;
+  const wasFirst = isLeaving(order[0] ?? "", change);
   if (name === "openshift") {
     // what a killed run has copied must not hide from the next one that a leaving host held it
     const due = isLost || leaving.some(isAsNew) || (wasFirst && !has(first));
     return due ? staying.filter((host) => !has(host)).map(to) : [];
   }
   const isEqual = holder.host in keepers || !isDigest(holder) || newest(first)?.digest === holder.digest;
-  return (holder.host in change.leaves || wasFirst) && !(has(first) && isEqual) ? [to(first)] : [];
+  return (isLeaving(holder.host, change) || wasFirst) && !(has(first) && isEqual) ? [to(first)] : [];
 }
 
 /** Who holds it among the masters that stay; empty when nobody does. */
 export function keeperOf(world: World, change: Change, name: AuthorityName): string {
-  const { holder } = custodyOf(world, { ...change, leaves: {} }, name);
+  const { holder } = custodyOf(world, withLeaving(change, {}), name);
   return holder?.host ?? "";
 }
 
@@ -236,7 +245,7 @@ export function keeperAfter(world: World, change: Change, name: AuthorityName): 
   const { order, handOvers } = custodyOf(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
   // a host that is down may have a newer copy
-  if (name === "etcd" && change.down !== undefined) return undefined;
+  if (name === "etcd" && membersDown(change).length > 0) return undefined;
   return keeperOf(world, change, name) || undefined;
 }
 
@@ -257,7 +266,7 @@ export function doubledAuthorities({ name, held }: Custody): string[] {
 export function authorityNotes(world: World, change: Change, recorded: unknown): string[] {
   const before = (recorded ?? {}) as Readonly<Partial<Record<AuthorityName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
-    const custody = custodyOf(world, { ...change, leaves: {} }, name);
+    const custody = custodyOf(world, withLeaving(change, {}), name);
     const host = before[name] ?? "";
     const isAsked = host in keepersOf(change, name) && isReachable(world.hosts[host]);
     const isLost = isAsked && !custody.held.some((holding) => holding.host === host && hasCertificateAndKey(holding));

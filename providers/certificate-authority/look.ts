@@ -3,6 +3,7 @@ import type { LookAccess } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { isBackedUpAfterHandOver } from "../master-backup/apply.ts";
+import { stayingHosts } from "../openshift/host/change-hosts.ts";
 import { newHoldersOf } from "./plan-backup.ts";
 
 /**
@@ -12,7 +13,7 @@ import { newHoldersOf } from "./plan-backup.ts";
 export async function lookAtHolderArchives(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const holders = newHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
   const archives = await awaitValues(
-    filterKeys(change.stays, (name) => holders.includes(name)),
+    filterKeys(stayingHosts(change), (name) => holders.includes(name)),
     (_host, name) => session.driver.probes.archivedAuthorities(session.archive, name),
   );
   return { archives: { ...world.archives, ...archives } };

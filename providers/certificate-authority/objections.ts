@@ -1,6 +1,7 @@
 /** The reasons to refuse the hand-over of a certificate authority. */
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
+import { isLeaving } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { Refusal, withoutDoubles } from "../text/refusal.ts";
 import {
@@ -24,7 +25,7 @@ export function refuseHandOver(world: World, whole: Change, custody: Custody): R
 }
 
 function* objectionsTo(world: World, change: Change, custody: Custody): Generator<Refusal> {
-  const leaving = custody.held.filter(({ host }) => host in change.leaves);
+  const leaving = custody.held.filter(({ host }) => isLeaving(host, change));
   for (const what of doubledAuthorities(custody))
     yield new Refusal("authority-doubled", `${what}; move away what is not the cluster's`, { about: custody.name });
   yield* refuseDistrusted(world, change, custody);

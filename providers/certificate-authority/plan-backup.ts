@@ -8,8 +8,8 @@ import { nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { etcdConfigBackupStep, masterBackupStep } from "../master-backup/plan.ts";
+import { leavingMasters, staysAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { hasRole, leavingMasters } from "../openshift/host/roles.ts";
 import { custodyOf, serialNumberOf } from "./keeper.ts";
 
 /** The remaining hosts that take over from a leaving one, whether or not the hand-over is done. */
@@ -19,7 +19,7 @@ export function newHoldersOf(world: World, change: Change): string[] {
   const hasSigners = leavingMasters(change).some(
     (name) => (ifReachable(world.hosts[name]) ?? world.archives?.[name]?.[0])?.signers?.[0] !== undefined,
   );
-  const ofSigners = hasSigners ? openshift.order.find((host) => hasRole(change.stays, host, "master")) : undefined;
+  const ofSigners = hasSigners ? openshift.order.find((host) => staysAs(host, change, "master")) : undefined;
   return [...new Set([openshift.newHolder, etcd.newHolder, ofSigners])].filter((host) => host !== undefined);
 }
 
@@ -28,7 +28,7 @@ export const planHolderBackups = (world: World, change: Change, handOvers: reado
   newHoldersOf(world, change)
     .filter((host) => handOvers.some((step) => step.host === host) || isArchiveOutdated(host, world, change))
     .map((host) => {
-      const isMaster = hasRole(change.stays, host, "master");
+      const isMaster = staysAs(host, change, "master");
       const step = isMaster ? masterBackupStep(host, world, change) : etcdConfigBackupStep(host);
       return { ...step, afterHandOver: true, title: `with what it has taken over, ${step.title}` };
     });
@@ -38,7 +38,7 @@ function isArchiveOutdated(host: string, world: World, change: Change): boolean 
   const [facts, archives] = [ifReachable(world.hosts[host]), world.archives?.[host]];
   if (facts === undefined || archives === undefined) return false;
   // a master is restored from its own archive, never from that of /etc/etcd
-  const isMaster = hasRole(change.stays, host, "master");
+  const isMaster = staysAs(host, change, "master");
   const newest = archives.find((archive) => !isMaster || isMasterArchive(host, archive));
   const lacksCa = facts.authority.some(
     (live) =>

@@ -3,9 +3,10 @@ import type { ArchivedAuthority, AuthorityName } from "../archive/archived-autho
 import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
+import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { signerFolders } from "../openshift/host/paths.ts";
-import { hasRole, leavingAs, withRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type Custody, type HandOver, authorityDetails, custodyOf, isReadableArchive } from "./keeper.ts";
 import { refuseHandOver } from "./objections.ts";
@@ -32,11 +33,11 @@ const authorityNames: readonly AuthorityName[] = ["openshift", "etcd"];
 /** The first of the inventory that stays gets both; OpenShift's serial goes to every master that stays. */
 export const planAuthority: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
-  for (const name of Object.keys(change.leaves)) leavingMasterFacts(world, change, name);
-  for (const name of Object.keys(withRole(change.stays, "master", "etcd"))) stayingMasterFacts(world, name);
+  for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);
+  for (const name of Object.keys(stayingAs(change, "master", "etcd"))) stayingMasterFacts(world, name);
   return [
     ...authorityNames.flatMap((name) => planHandOvers(world, change, custodyOf(world, change, name))),
-    ...signerFolders.flatMap((folder) => planSigner(world, leavingAs(change, "master"), folder)),
+    ...signerFolders.flatMap((folder) => planSigner(world, onlyLeavingAs(change, "master"), folder)),
   ];
 };
 
@@ -44,11 +45,11 @@ export const planAuthority: Planner = (world, change) => {
 function planSigner(world: World, change: Change, folder: string): Step[] {
   const has = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
   const { order } = custodyOf(world, change, "openshift");
-  const staying = order.filter((host) => hasRole(change.stays, host, "master"));
+  const staying = order.filter((host) => staysAs(host, change, "master"));
   const [target] = staying;
   if (target === undefined || staying.some(has)) return [];
-  const host = order.find((name) => name in change.leaves && has(name));
-  const archive = Object.keys(change.leaves)
+  const host = order.find((name) => isLeaving(name, change) && has(name));
+  const archive = leavingHostNames(change)
     .flatMap((name) => (isReachable(world.hosts[name]) ? [] : (world.archives?.[name] ?? [])))
     .find((candidate) => candidate.signers?.includes(folder) === true && isReadableArchive(candidate, change));
   if (host === undefined && archive === undefined) return [];

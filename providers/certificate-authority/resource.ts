@@ -6,6 +6,7 @@
  * hands over.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import { membersDown } from "../openshift/host/change-hosts.ts";
 import { stepHostsInBrief } from "../pages/outline.ts";
 import { handOver, takeSigner } from "./apply.ts";
 import { authorityNotes, keeperOf } from "./keeper.ts";
@@ -32,7 +33,7 @@ export const certificateAuthority = {
   actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
   facts: (world, change, _inputs, before = {}) => {
     const { etcd: last = "" } = (before["certificateAuthorities"] ?? {}) as { readonly etcd?: string };
-    const etcd = keeperOf(world, change, "etcd") || (change.down?.includes(last) === true ? last : "");
+    const etcd = keeperOf(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
     return { certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd } };
   },
   notes: (world, change, outputs) => authorityNotes(world, change, outputs["certificateAuthorities"]),

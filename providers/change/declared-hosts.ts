@@ -1,6 +1,14 @@
 /** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
 import { filterKeys, mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { withLeaving } from "../openshift/host/change-edits.ts";
+import {
+  leavingHostNames,
+  leavingHosts,
+  logInsOf,
+  returningHosts,
+  stayingHosts,
+} from "../openshift/host/change-hosts.ts";
 import { hostsOfStayingMembers } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { withLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
@@ -21,16 +29,11 @@ interface DeclaredEntry {
 }
 
 /** Every declared host: its role, its name, and its entry. */
-export function declaredEntries({
-  stays,
-  returns,
-  settings,
-  logIns = {},
-}: Change): [role: string, name: string, DeclaredEntry][] {
-  const withSsh = (address: string, name: string) => ({ address, sshAddress: logIns[name]?.sshAddress });
-  const { nodes, loadBalancers, etcd } = settings;
+export function declaredEntries(change: Change): [role: string, name: string, DeclaredEntry][] {
+  const withSsh = (address: string, name: string) => ({ address, sshAddress: logInsOf(change)[name]?.sshAddress });
+  const { nodes, loadBalancers, etcd } = change.settings;
   const byRole = {
-    masters: mapValues(withRole({ ...stays, ...returns }, "master"), withSsh),
+    masters: mapValues(withRole({ ...stayingHosts(change), ...returningHosts(change) }, "master"), withSsh),
     "etcd.hosts": etcd.hosts,
     nodes,
     loadBalancers,
@@ -42,8 +45,9 @@ export function declaredEntries({
 
 /** The declared host that has this one's name or address now. A host that only leaves etcd does not succeed itself. */
 export function successorOf(name: string, change: Change): Successor | undefined {
-  const { leaves, logIns = {} } = change;
-  const addresses = new Set([leaves[name]?.address ?? name, logIns[name]?.sshAddress ?? name].map(canonicalAddress));
+  const addresses = new Set(
+    [leavingHosts(change)[name]?.address ?? name, logInsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
+  );
   for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
     if (other === name && role !== "etcd.hosts" && isItselfWithoutEtcd(name, address, change)) continue;
     if (other === name) return { name: other, role, by: `the name ${name}` };
@@ -56,7 +60,7 @@ export function successorOf(name: string, change: Change): Successor | undefined
 }
 
 function isItselfWithoutEtcd(name: string, declared: string | undefined, change: Change): boolean {
-  const leaving = change.leaves[name];
+  const leaving = leavingHosts(change)[name];
   if (leaving === undefined || leaving.roles.includes("master")) return false;
   const isThere = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
   return isThere && !(name in hostsOfStayingMembers(change));
@@ -64,8 +68,8 @@ function isItselfWithoutEtcd(name: string, declared: string | undefined, change:
 
 /** The change without the leaving hosts that have a successor: no plan is ever made for them. */
 function withoutSucceeded(change: Change): Change {
-  const leaves = filterKeys(change.leaves, (name) => successorOf(name, change) === undefined);
-  return Object.keys(leaves).length === Object.keys(change.leaves).length ? change : { ...change, leaves };
+  const leaves = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
+  return Object.keys(leaves).length === leavingHostNames(change).length ? change : withLeaving(change, leaves);
 }
 
 /** The change that a resource plans for: only one that retires nodes has them among the hosts that leave. */

@@ -2,23 +2,23 @@
 import { mapValues } from "../collections.ts";
 import type { ClusterFacts, ClusterNode } from "../openshift/cluster/facts.ts";
 import { addressMatcher, canonicalAddress } from "../openshift/host/addresses.ts";
-import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { withDown, withStaying } from "../openshift/host/change-edits.ts";
 import {
   type HostNames,
   type KnownHosts,
-  hostsOfMembers,
-  identityOf,
-  returningMasters,
-  usualApiPort,
-} from "../openshift/host/identity.ts";
-import {
-  type ClusterHost,
-  type ClusterHosts,
   allWithRole,
-  hasRole,
-  withRole,
-  withoutEtcdRole,
-} from "../openshift/host/roles.ts";
+  hostNamesOf,
+  leavingHosts,
+  membersDown,
+  rejoiningMasters,
+  returningMasters,
+  stayingAs,
+  stayingHosts,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
+import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { hostsOfMembers, identityOf, usualApiPort } from "../openshift/host/identity.ts";
+import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../openshift/host/roles.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
@@ -55,38 +55,35 @@ export function withSeenNames(world: HostsAndCluster, change: Change): Change {
     const isNews = isOther || more.length > 0 || apiPort !== usualApiPort;
     return isNews ? [[name, { ...(isOther && { node }), others: more, ...port }]] : [];
   });
-  return withMembersDown(world, {
-    ...change,
-    stays: withEtcdRoles(world, change),
-    called: withNamesOfNodes(Object.fromEntries(called), change),
-  });
+  const withRoles = withStaying(change, withEtcdRoles(world, change));
+  return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(called)));
 }
 
 /** Sets apart the members that stay, are not healthy, and are acknowledged as down. */
 function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
-  const found = Object.keys(withRole(change.stays, "etcd")).filter(
+  const found = Object.keys(stayingAs(change, "etcd")).filter(
     (name) =>
       change.settings.acknowledge.includes(memberDownRisk(name)) && ifReachable(hosts[name])?.etcd?.healthy !== true,
   );
-  if (found.length === 0) return change;
-  return { ...change, stays: withoutEtcdRole(change.stays, found), down: [...(change.down ?? []), ...found] };
+  return found.length === 0 ? change : withDown(change, [...membersDown(change), ...found]);
 }
 
 /** Takes the role of etcd from masters that have no etcd while other hosts have one, or are not to have one now. */
-function withEtcdRoles(
-  world: HostsAndCluster,
-  { stays: hosts, settings, joins = [], down = [] }: Change,
-): ClusterHosts {
-  const masters = withRole(hosts, "master");
+function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
+  const masters = stayingAs(change, "master");
   const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
-  const hasOthers = Object.keys(withRole(hosts, "etcd")).some((name) => !(name in masters));
-  const isApart = hasOthers || down.length > 0 || without.length < Object.keys(masters).length;
-  const seen = mapValues(hosts, (host, name): ClusterHost => {
+  const hasOthers = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
+  const isApart = hasOthers || membersDown(change).length > 0 || without.length < Object.keys(masters).length;
+  const seen = mapValues(stayingHosts(change), (host, name): ClusterHost => {
     if (!(name in masters)) return host;
     const others = host.roles.filter((role) => role !== "etcd");
     return { ...host, roles: isApart && without.includes(name) ? others : [...others, "etcd"] };
   });
-  return withoutEtcdRole(seen, [...mastersWithoutEtcd(settings), ...joins, ...down]);
+  return withoutEtcdRole(seen, [
+    ...mastersWithoutEtcd(change.settings),
+    ...rejoiningMasters(change),
+    ...membersDown(change),
+  ]);
 }
 
 /** etcd runs there or is set up to; this is assumed of a host that could not be asked. */
@@ -109,7 +106,7 @@ interface SeenNames {
 function seenNamesOf(world: HostsAndCluster, change: Change, name: string): SeenNames {
   const { hosts } = world;
   const facts = hosts[name];
-  const before = change.called?.[name];
+  const before = hostNamesOf(change)[name];
   const others = otherNames(world, change, name);
   const nodes = possibleNodes(world, change, name);
   const [node] = nodes.length === 1 ? nodes : [];
@@ -124,36 +121,37 @@ function seenNamesOf(world: HostsAndCluster, change: Change, name: string): Seen
 function otherNames({ hosts }: HostsAndCluster, change: Change, name: string): string[] {
   const facts = hosts[name];
   const { hostname = "", fullName = "" } = isReachable(facts) ? facts.identity : {};
-  return [...(change.called?.[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
+  return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
 }
 
 /** The Nodes that may be a declared host's: by its name, its earlier Node name, its own names, or its address. */
 export function possibleNodes(world: HostsAndCluster, change: Change, name: string): ClusterNode[] {
   if (!isReachable(world.cluster)) return [];
   const { nodes } = world.cluster;
-  const { stays, leaves, called } = change;
-  for (const known of [name, called?.[name]?.node]) {
+
+  for (const known of [name, hostNamesOf(change)[name]?.node]) {
     const node = nodes.find((candidate) => candidate.name === known);
     if (node !== undefined) return [node];
   }
   const free = nodes.filter(
-    ({ name: node }) => ![stays, leaves].some((hosts) => hasRole(hosts, node, "master", "node")),
+    ({ name: node }) =>
+      ![stayingHosts(change), leavingHosts(change)].some((hosts) => hasRole(hosts, node, "master", "node")),
   );
   const { addresses } = identityOf(name, change);
   const aliases = [...addresses, ...otherNames(world, change, name)];
   const named = free.filter((node) => aliases.includes(node.name));
   // a leaving host is never matched by address: another machine may have it by now
-  if (named.length > 0 || !hasRole(stays, name, "master")) return named;
+  if (named.length > 0 || !staysAs(name, change, "master")) return named;
   const isHost = addressMatcher({ name, addresses });
   return free.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
 }
 
 /** The cluster's facts, with Nodes and lease holders under their declared names. */
-export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, { called = {} }: KnownHosts): T {
-  if (!isReachable<ClusterFacts>(cluster) || Object.keys(called).length === 0) return cluster;
+export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, change: KnownHosts): T {
+  if (!isReachable<ClusterFacts>(cluster) || Object.keys(hostNamesOf(change)).length === 0) return cluster;
   const nodes = new Map<string, string>();
   const holders = new Map<string, string>();
-  for (const [name, { node, others }] of Object.entries(called)) {
+  for (const [name, { node, others }] of Object.entries(hostNamesOf(change))) {
     if (node !== undefined) nodes.set(node, name);
     for (const alias of [node ?? name, ...others]) holders.set(alias, name);
   }

@@ -3,10 +3,21 @@ import { applyPatch, structuredPatch } from "diff";
 import { filterKeys } from "../collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../openshift/etcd/conf.ts";
 import { bracketed, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  leavingAs,
+  rejoiningMasters,
+  returningHosts,
+  returningMasters,
+  stayingAs,
+  stayingHosts,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
-import { type HostIdentity, hostsOfStayingMembers, identityOf, returningMasters } from "../openshift/host/identity.ts";
+import { type HostIdentity, hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
+import { withRole } from "../openshift/host/roles.ts";
 import { isHostName } from "../settings.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal, Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
@@ -44,25 +55,25 @@ export function clientUrlBeside(
   // its certificate is valid for the member's name, and for the address
   const called = joiningMember(name, world, change).name;
   const isByName = !isIpLiteral(like.host) && isAddressOf(identityOf(name, change), called) && isHostName(called);
-  return `https://${isByName ? called : bracketed(change.stays[name]?.address ?? name)}:${like.port || "2379"}`;
+  return `https://${isByName ? called : bracketed(stayingHosts(change)[name]?.address ?? name)}:${like.port || "2379"}`;
 }
 
 /** The masters whose members the lists are to have from now on. */
-export const comingMembers = ({ joins = [], adopts = [], stays }: Change): string[] => [
-  ...joins,
-  ...adopts.filter((name) => hasRole(stays, name, "etcd")),
+export const comingMembers = (change: Change): string[] => [
+  ...rejoiningMasters(change),
+  ...adoptedMasters(change).filter((name) => staysAs(name, change, "etcd")),
 ];
 
 /** The masters that stay, and that pools and lists had before this change. */
-export const establishedMasters = ({ stays, adopts = [] }: Change): HostAddresses =>
-  filterKeys(withRole(stays, "master"), (name) => !adopts.includes(name));
+export const establishedMasters = (change: Change): HostAddresses =>
+  filterKeys(stayingAs(change, "master"), (name) => !adoptedMasters(change).includes(name));
 
 /** What NO_PROXY lacks of a master: its name, its address or both, as the list has every other master. */
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
   const identity = identityOf(name, change);
   if (items.some((item) => isAddressOf(identity, item))) return [];
   const staying = establishedMasters(change);
-  const masters = Object.keys(staying).length > 0 ? staying : withRole(change.leaves, "master");
+  const masters = Object.keys(staying).length > 0 ? staying : leavingAs(change, "master");
   const hasAll = (words: readonly string[]): boolean => words.every((word) => items.includes(word));
   return [
     ...(hasAll(Object.keys(masters)) ? [name] : []),
@@ -71,9 +82,10 @@ export function noProxyItems(items: readonly string[], name: string, change: Cha
 }
 
 /** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
-export const isNodeRestored = (name: string, { cluster }: World, { returns }: Change): boolean =>
-  ifReachable(cluster)?.nodes.some((node) => node.name === name && node.returned === (returns?.[name]?.left ?? "")) ===
-  true;
+export const isNodeRestored = (name: string, { cluster }: World, change: Change): boolean =>
+  ifReachable(cluster)?.nodes.some(
+    (node) => node.name === name && node.returned === (returningHosts(change)[name]?.left ?? ""),
+  ) === true;
 
 /**
  * The newest copy that has the hosts, byte for byte, if nothing else has changed since. Otherwise their lines are put
@@ -120,7 +132,7 @@ export function listReturnStep(
   change: Change,
 ): Step | undefined {
   if (file === undefined) return undefined;
-  const names = Object.keys(withRole(change.returns ?? {}, role));
+  const names = Object.keys(withRole(returningHosts(change), role));
   const without = (text: string): string => names.reduce((now, name) => drop(now, name).text, text);
   const copies = keptTextsOf(host, file.path, world).flatMap((copy) => unlessRefused(() => prepare(copy)) ?? []);
   const edit = editOfHostFile(host, file, (text) =>

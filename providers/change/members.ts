@@ -6,9 +6,9 @@ import { type MemberAddress, isSurvey, revisionOf } from "../openshift/etcd/memb
 import type { ObservedMember, RemovalQuestion } from "../openshift/etcd/quorum.ts";
 import { clientUrl } from "../openshift/etcd/shell.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
+import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { type KnownHosts, hostsOfMembers, hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
-import { leavingMembers, withRole } from "../openshift/host/roles.ts";
+import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
 import type { EtcdFacts } from "../openshift/master/facts.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
@@ -17,7 +17,7 @@ import type { Change, World } from "./world.ts";
 /** Whom to ask: every declared host whose member is listed and has started. */
 export function membersToSurvey(world: World, change: Change): Record<string, MemberAddress> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
-  const hosts = { ...withRole(change.leaves, "etcd"), ...withRole(change.stays, "etcd") };
+  const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
   return mapValues(hosts, (address, name) => {
     const member = unlessRefused(() => memberOfHost(name, change, listed));
     return member?.started === true ? { id: member.id, url: clientUrl(address) } : undefined;
@@ -26,7 +26,7 @@ export function membersToSurvey(world: World, change: Change): Record<string, Me
 
 /** The etcd facts of the first staying host whose member is healthy, in the declared order. */
 export function stayingEtcd(world: World, change: Change): { host: string; etcd: EtcdFacts } | undefined {
-  for (const host of Object.keys(withRole(change.stays, "etcd"))) {
+  for (const host of Object.keys(stayingAs(change, "etcd"))) {
     const facts = world.hosts[host];
     if (isReachable(facts) && facts.etcd?.healthy === true) return { host, etcd: facts.etcd };
   }
@@ -92,7 +92,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       id: member.id,
       started: member.started,
       healthy: isReachable(facts) && facts.etcd?.healthy === true,
-      ...(change.down?.includes(name) === true && { down: true }),
+      ...(membersDown(change).includes(name) && { down: true }),
       leader: etcd.status?.leaderId === member.id,
       learner: member.learner,
       alarms: etcd.alarms.filter((alarm) => alarm.memberId === member.id).map((alarm) => alarm.alarm),
@@ -106,7 +106,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
 /** What a change asks of these members. */
 export const removalQuestion = (members: readonly ObservedMember[], change: Change): RemovalQuestion => ({
   members,
-  leaving: Object.keys(withRole(change.leaves, "etcd")),
+  leaving: Object.keys(leavingAs(change, "etcd")),
   acknowledge: change.settings.acknowledge,
   counted: leavingMembers(change).length > 0 || hasMemberOut(change) ? "etcd member" : "master",
 });

@@ -1,38 +1,47 @@
 /** How a change with leaving nodes looks to the resources that act. */
 import { filterKeys, mapValues } from "../collections.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
-import type { HostNames, KnownHosts } from "../openshift/host/identity.ts";
+import { withHostNames, withLeaving } from "../openshift/host/change-edits.ts";
+import {
+  type HostNames,
+  type KnownHosts,
+  hasOperation,
+  leavingHosts,
+  leavingNodes,
+  retiredNodeBindings,
+} from "../openshift/host/change-hosts.ts";
 
 export type NodeBindings = Readonly<Record<string, NodeBinding>>;
 
-export const leavingNodeNames = ({ leavingNodes = {} }: Pick<KnownHosts, "leavingNodes">): string[] =>
-  Object.keys(leavingNodes);
+export const leavingNodeNames = (change: KnownHosts): string[] => Object.keys(leavingNodes(change));
 
-export const isLeavingNode = (name: string, { leavingNodes = {} }: Pick<KnownHosts, "leavingNodes">): boolean =>
-  Object.hasOwn(leavingNodes, name);
+export const isLeavingNode = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingNodes(change), name);
 
 /** The change with the nodes among the hosts that leave, in the role `node` alone. */
 export const withLeavingNodes = <T extends KnownHosts>(change: T): T =>
-  change.leavingNodes === undefined ? change : { ...change, leaves: { ...change.leaves, ...change.leavingNodes } };
+  hasOperation(change, "nodeRemoval")
+    ? withLeaving(change, { ...leavingHosts(change), ...leavingNodes(change) })
+    : change;
 
 /** The change as the control plane sees it. */
 export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
-  change.leavingNodes === undefined
-    ? change
-    : { ...change, leaves: filterKeys(change.leaves, (name) => !isLeavingNode(name, change)) };
+  hasOperation(change, "nodeRemoval")
+    ? withLeaving(
+        change,
+        filterKeys(leavingHosts(change), (name) => !isLeavingNode(name, change)),
+      )
+    : change;
 
-/** The names of hosts, with those that the leaving nodes had. */
-export const withNamesOfNodes = (
-  called: Readonly<Record<string, HostNames>>,
-  change: Pick<KnownHosts, "leavingNodes"> & { readonly nodesOut?: NodeBindings },
-): Record<string, HostNames> => ({
-  ...called,
-  ...mapValues(change.nodesOut ?? {}, ({ node, others = [] }, name) =>
-    isLeavingNode(name, change)
-      ? {
-          ...(node !== undefined && node !== name && { node }),
-          others: [...new Set([...(called[name]?.others ?? []), ...others])],
-        }
-      : undefined,
-  ),
-});
+/** The change with these names of hosts, and with those that the leaving nodes had. */
+export const withNamesOfNodes = <T extends KnownHosts>(change: T, called: Readonly<Record<string, HostNames>>): T =>
+  withHostNames(change, {
+    ...called,
+    ...mapValues(retiredNodeBindings(change), ({ node, others = [] }, name) =>
+      isLeavingNode(name, change)
+        ? {
+            ...(node !== undefined && node !== name && { node }),
+            others: [...new Set([...(called[name]?.others ?? []), ...others])],
+          }
+        : undefined,
+    ),
+  });

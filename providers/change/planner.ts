@@ -1,8 +1,18 @@
 /** What planners share: the facts that a plan cannot do without, and edits of files on hosts. */
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
+import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "../openshift/host/change-edits.ts";
+import {
+  type KnownHosts,
+  adoptedMasters,
+  hasOperation,
+  leavesAs,
+  leavingHostNames,
+  rejoiningMasters,
+  removedMembers,
+  retiredMasters,
+} from "../openshift/host/change-hosts.ts";
 import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
-import { hasRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { Unanswered, refusedAt, unlessRefused } from "../text/refusal.ts";
 import { hasMember } from "./members.ts";
@@ -55,7 +65,7 @@ export interface EditedList {
 export function editedList(
   host: string,
   file: FileFacts,
-  { leaves }: Pick<Change, "leaves">,
+  change: KnownHosts,
   { coming, add, drop }: ListEdit,
 ): EditedList | undefined {
   const [added, dropped]: [string[], string[]] = [[], []];
@@ -66,7 +76,7 @@ export function editedList(
       if (after !== text) added.push(name);
       text = after;
     }
-    for (const name of Object.keys(leaves)) {
+    for (const name of leavingHostNames(change)) {
       const after = drop(text, name);
       if (after.dropped.length > 0) dropped.push(name);
       text = after.text;
@@ -96,7 +106,7 @@ export function leavingMasterFacts(world: World, change: Change, name: string): 
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
   if (isAcceptedGone(name, world, change)) return undefined;
-  const isIn = hasRole(change.leaves, name, "node")
+  const isIn = leavesAs(name, change, "node")
     ? answeredCluster(world).nodes.some((node) => node.name === name)
     : hasMember(name, world, change) !== false;
   return isIn ? answeredFacts<MasterFacts>(name, facts) : undefined;
@@ -120,17 +130,17 @@ export function answeredBalancer(world: World, change: Change, balancer: string)
 export const usesFlannel = ({ hosts }: Pick<World, "hosts">): boolean =>
   Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
 
-export const nobodyLeaves = (change: Change): boolean => Object.keys(change.leaves).length === 0;
+export const nobodyLeaves = (change: Change): boolean => leavingHostNames(change).length === 0;
 
 /** No host leaves, comes back or is completed after its scale-up, and no member joins. */
 export const isAtRest = (change: Change): boolean =>
   nobodyLeaves(change) &&
-  [...(change.joins ?? []), ...(change.adopts ?? [])].length === 0 &&
-  change.returns === undefined;
+  [...rejoiningMasters(change), ...adoptedMasters(change)].length === 0 &&
+  !hasOperation(change, "return");
 
 /** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
 export const nobodyEverLeft = (change: Change): boolean =>
-  isAtRest(change) && Object.keys({ ...change.retired, ...change.membersOut }).length === 0;
+  isAtRest(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
 
 /** Plans that do not ask what runs on the leaving hosts themselves. */
 export const clusterPlans = (change: Change): Planner[] =>
@@ -143,7 +153,7 @@ const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut
 export const isLeftInCluster = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
     const steps = unlessRefused(() =>
-      plan(world, { ...change, joins: [], adopts: [], leavingNodes: {}, nodesOut: {} }),
+      plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
     );
     // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
     return (

@@ -1,6 +1,8 @@
 /** How a change looks once its returning masters are back. */
 import { mapValues } from "../collections.ts";
-import { withRole, withoutEtcdRole } from "../openshift/host/roles.ts";
+import { withRejoining, withReturning, withStaying } from "../openshift/host/change-edits.ts";
+import { returningHosts, stayingHosts } from "../openshift/host/change-hosts.ts";
+import { withRole } from "../openshift/host/roles.ts";
 import type { Change } from "./world.ts";
 
 /** `on 2026-12-01`, or `earlier`. */
@@ -8,13 +10,11 @@ export const retiredWhen = (left = "0"): string =>
   left === "0" ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
 
 /** The change once they are back. */
-export function afterReturn({ returns = {}, ...change }: Change): Change {
-  return { ...change, stays: { ...change.stays, ...mapValues(returns, ({ address, roles }) => ({ address, roles })) } };
+export function afterReturn(change: Change): Change {
+  const back = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
+  return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...back });
 }
 
 /** The change in which they are masters that stay, and whose members are joined again. */
-export function asJoining(change: Change): Change {
-  const joins = Object.keys(withRole(change.returns ?? {}, "etcd"));
-  const after = afterReturn(change);
-  return { ...after, stays: withoutEtcdRole(after.stays, joins), joins };
-}
+export const asJoining = (change: Change): Change =>
+  withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));

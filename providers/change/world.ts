@@ -6,26 +6,17 @@ import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
 import type { StoredVolume } from "../node-drain/stored-volumes.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
-import type { NodeMarks } from "../openshift/cluster/node-marks.ts";
 import type { MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
-import {
-  type HostAddresses,
-  ifReachable,
-  isReachable,
-  type Unknown,
-  type Unreachable,
-} from "../openshift/host/facts.ts";
-import type { KnownHosts } from "../openshift/host/identity.ts";
-import type { ClusterHost, ClusterHosts } from "../openshift/host/roles.ts";
+import type { KnownHosts } from "../openshift/host/change-hosts.ts";
+import { type Unknown, type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import type { AnsibleAnswer } from "../openshift/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { Leftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { Settings } from "../settings.ts";
-import type { LogIns } from "./log-ins.ts";
-import { isLeavingNode, type NodeBindings } from "./nodes.ts";
+import { isLeavingNode } from "./nodes.ts";
 import type { Step } from "./step.ts";
 import type { UndeclaredFacts } from "./undeclared-facts.ts";
 
@@ -86,46 +77,14 @@ export type ExtraFacts =
   | "undeclared"
   | "forReturn";
 
-/** What is wanted: these hosts stay, those leave (or have left). */
+/** What a run does to each host. It is derived from the ledger: see `changeOf`. */
 export interface Change extends KnownHosts {
-  /** All hosts that leave now or left earlier. This is for the record: no host is touched because of it. */
-  readonly retired?: HostAddresses;
-  /** Hosts of which the member alone leaves now or left earlier, and has not come back. For the record, too. */
-  readonly membersOut?: ClusterHosts;
-  readonly returns?: ReturningMasters;
-  /** Who the nodes are that leave now or left earlier. */
-  readonly nodesOut?: NodeBindings;
-  /** Newly declared masters that stay and work, and that their scale-up has left out of pools or lists. */
-  readonly adopts?: readonly string[];
   /** The ids of the operations that this change works on. */
   readonly finishes?: readonly string[];
   readonly settings: Settings;
-  /** The hosts' own SSH settings, those of retired hosts included. */
-  readonly logIns?: LogIns;
   /** The removal plans of all resources, in the chain's order. */
   readonly removals: readonly RemovalPlan[];
 }
-
-/** A master that comes back: it was retired, or has lost its machine. */
-export interface ReturningMaster extends ClusterHost {
-  /**
-   * When its retirement began, in seconds since the epoch; `0` if an earlier release kept no time. For a master that
-   * lost its machine and was never retired, a number that none of its returns had before.
-   */
-  readonly left: string;
-  /** It had left etcd, or without a member the Nodes. Otherwise a half-finished retirement turns round. */
-  readonly wasOut: boolean;
-  /** Empty if that was never read. */
-  readonly machine: string;
-  /** Of its Node, as the retirement found it; absent if an earlier release retired it. */
-  readonly marks?: NodeMarks | undefined;
-  /** Its machine was empty: its files come from an archive. */
-  readonly anew?: true | undefined;
-  /** The member whose data went with the old machine, if etcd still listed it. */
-  readonly lostMember?: string | undefined;
-}
-
-export type ReturningMasters = Readonly<Record<string, ReturningMaster>>;
 
 /** Computes the steps that are still to be done. */
 export type Planner = (world: World, change: Change) => Step[];

@@ -2,7 +2,7 @@
 import { type StepContext, askForOutput, waitForAnswer } from "../change/apply-context.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { hostNamesOf, leavingAs, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "./facts.ts";
 import { type ClusterProof, mostProofSeconds } from "./plan.ts";
@@ -21,7 +21,7 @@ export async function noteHeartbeats(context: StepContext): Promise<void> {
 export async function proveCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterProof> {
   const { learnt, change } = context;
   const names = new Map(
-    Object.entries(change.called ?? {}).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
+    Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
   const masters = stayingMasters(change);
   const started = Date.now();
@@ -38,7 +38,7 @@ export async function proveCluster(context: StepContext, step: Step<"prove-clust
       proof = addAnswer(proof, facts, now);
       const current: Trouble[] = troublesOf(facts, proof, now, {
         before: learnt.before,
-        leaving: Object.keys(withRole(withLeavingNodes(change).leaves, "node")),
+        leaving: Object.keys(leavingAs(withLeavingNodes(change), "node")),
         declared: (node) => names.get(node) ?? node,
         since: step.since,
         elapsed,

@@ -2,8 +2,8 @@
 import { isAtRest } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
+import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
 
 declare module "../change/step.ts" {
   interface Steps {

@@ -2,9 +2,9 @@
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import { jsonListIn, parseEndpointStatus } from "../openshift/etcd/answers.ts";
 import { etcdQuestions, etcdShell } from "../openshift/etcd/shell.ts";
+import { stayingAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { scriptInParts } from "../openshift/host/framed-answers.ts";
-import { withRole } from "../openshift/host/roles.ts";
 import { type EtcdFacts, masterFacts } from "../openshift/master/facts.ts";
 import { askHost } from "../remote/host/host.ts";
 import { quote } from "../text/quote.ts";
@@ -33,11 +33,11 @@ export async function askMember(context: StepContext, host: string): Promise<Mem
 }
 
 export const askStayingMembers = (context: StepContext): Promise<MemberView[]> =>
-  Promise.all(Object.keys(withRole(context.change.stays, "etcd")).map((host) => askMember(context, host)));
+  Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => askMember(context, host)));
 
 /** All member ids, from `first` or else the next staying host that answers; undefined if none does. */
 export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
-  const others = Object.keys(withRole(context.change.stays, "etcd")).filter((host) => host !== first);
+  const others = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== first);
   for (const host of [first, ...others]) {
     const { etcd } = await askMember(context, host);
     if (etcd !== undefined) return etcd.members.map(({ id }) => id);
@@ -66,7 +66,7 @@ export const noLeader = "0";
 /** The leader that all hosts of etcd name, or `noLeader`. Asks for the status only: all else waits for a leader. */
 export async function askWhoLeads(context: StepContext): Promise<{ leader: string; seen: string }> {
   const options = { what: "asking who leads etcd", deadline: 30 };
-  const answers = Object.keys(withRole(context.change.stays, "etcd")).map(async (host) => {
+  const answers = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
     const remote = hostOfChange(context, host);
     const answer = await askHost(
       remote,

@@ -4,8 +4,8 @@ import { memberOfHost, membersFitting } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { setAsideScript } from "../openshift/etcd/shell.ts";
+import { leavingHostNames, stayingAs } from "../openshift/host/change-hosts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { withRole } from "../openshift/host/roles.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
@@ -129,7 +129,7 @@ function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly strin
   const ids = etcd.members.map(({ id }) => id);
   const same = ids.toSorted().join() === rest.toSorted().join();
   // an unstarted member is no fault if this change removes it too
-  const goes = new Set(Object.keys(change.leaves).flatMap((name) => membersFitting(name, change, etcd.members)));
+  const goes = new Set(leavingHostNames(change).flatMap((name) => membersFitting(name, change, etcd.members)));
   return [
     ...(same ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
     ...etcd.members
@@ -143,7 +143,7 @@ function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly strin
 export async function setAsideData(context: StepContext, step: Step<"set-aside-data">): Promise<void> {
   const { host } = step;
   const { change } = context;
-  for (const through of Object.keys(withRole(change.stays, "etcd"))) {
+  for (const through of Object.keys(stayingAs(change, "etcd"))) {
     const { etcd, seen } = await askMember(context, through);
     if (etcd === undefined)
       throw new Error(`etcd's data on ${host} stays: ${through} cannot say who is a member (${seen})`);

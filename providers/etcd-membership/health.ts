@@ -4,8 +4,8 @@ import { observedMembers, removalQuestion, stayingEtcd } from "../change/members
 import type { Change, World } from "../change/world.ts";
 import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../openshift/etcd/member-survey.ts";
 import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../openshift/etcd/quorum.ts";
+import { isLeaving, leavingMembers, stayingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hasRole, leavingMembers, withRole } from "../openshift/host/roles.ts";
 import { etcdCertificatePaths } from "../openshift/master/certificates.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
@@ -20,12 +20,12 @@ const day = 86_400;
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
   const observed = view && unlessRefused(() => observedMembers(world, change, view.etcd));
-  const ending = Object.keys(withRole(change.stays, "master", "etcd")).flatMap((name) =>
-    endingCertificates(name, world.hosts[name], hasRole(change.stays, name, "etcd")),
+  const ending = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
+    endingCertificates(name, world.hosts[name], staysAs(name, change, "etcd")),
   );
   const short = ending.filter(({ days }) => days !== undefined && days < leastDays);
   const long = ending.filter(({ days }) => days === undefined || days >= leastDays).map(({ text }) => text);
-  if (observed?.some(({ name }) => name in change.leaves) !== true)
+  if (observed?.some(({ name }) => isLeaving(name, change)) !== true)
     return { notes: [...short.map(({ text }) => text), ...long] };
   const { survey } = world;
   const refusals = short.map(certificateRefusal);
@@ -140,7 +140,7 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
 /** A staying member must answer the survey; a leaving one may be dead. Other checks report ill members. */
 const refuseSilentMembers = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
   Object.entries(survey.members)
-    .filter(([name, { status }]) => status === undefined && hasRole(change.stays, name, "etcd"))
+    .filter(([name, { status }]) => status === undefined && staysAs(name, change, "etcd"))
     .filter(([name]) => isReachable(hosts[name]) && hosts[name].etcd?.healthy === true)
     .map(
       ([name, { url, seen }]) =>

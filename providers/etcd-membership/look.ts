@@ -12,8 +12,8 @@ import {
   withHashes,
   withStatus,
 } from "../openshift/etcd/member-survey.ts";
+import { leavingHostNames, stayingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { hasRole, withRole } from "../openshift/host/roles.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 
@@ -24,9 +24,9 @@ const secondsBetweenLooks = 2;
 /** Reads `world.survey` when a member is to be removed. Never throws: what could not be asked is `unknown`. */
 export async function surveyMembers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
-  if (!Object.keys(change.leaves).some((name) => membersFitting(name, change, listed).length > 0)) return {};
+  if (!leavingHostNames(change).some((name) => membersFitting(name, change, listed).length > 0)) return {};
   const members = membersToSurvey(world, change);
-  const through = Object.entries(withRole(change.stays, "etcd")).filter(
+  const through = Object.entries(stayingAs(change, "etcd")).filter(
     ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,
   );
   let best: World["survey"];
@@ -40,7 +40,7 @@ export async function surveyMembers(session: LookAccess, world: World, change: C
 }
 
 const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
-  Object.entries(members).every(([name, { status }]) => status !== undefined || !hasRole(change.stays, name, "etcd"));
+  Object.entries(members).every(([name, { status }]) => status !== undefined || !staysAs(name, change, "etcd"));
 
 /** @throws RemoteError when the host cannot be asked */
 export async function surveyThrough(

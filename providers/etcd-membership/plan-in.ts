@@ -2,12 +2,12 @@
 import { type ListReturn, listReturnStep } from "../change/joining.ts";
 import { asJoining } from "../change/returns.ts";
 import type { Planner } from "../change/world.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { stayingAs } from "../openshift/host/change-hosts.ts";
 import { etcdConfOf, initialClusterEditor } from "./plan.ts";
 
 /** Nothing is restarted: etcd reads this list only at its first start. */
 export const planMembershipIn: Planner = (world, change) =>
-  Object.keys(withRole(change.stays, "etcd")).flatMap((host) => {
+  Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);
     const list: ListReturn = {
       ...initialClusterEditor(reader, world, asJoining(change)),

@@ -6,6 +6,7 @@ import type { Step } from "../change/step.ts";
 import type { Planner, World } from "../change/world.ts";
 import type { ListedMember } from "../openshift/etcd/answers.ts";
 import { type NamedMember, confForJoining } from "../openshift/etcd/conf.ts";
+import { rejoiningMasters } from "../openshift/host/change-hosts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";
 import { Unanswered } from "../text/refusal.ts";
@@ -20,11 +21,10 @@ declare module "../change/step.ts" {
 
 /** The steps on the joining hosts themselves. */
 export const planJoiningHosts: Planner = (world, change) => {
-  const { joins = [] } = change;
-  if (joins.length === 0) return [];
+  if (rejoiningMasters(change).length === 0) return [];
   const view = stayingEtcd(world, change);
   if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
-  return joins.flatMap((host): Step[] => {
+  return rejoiningMasters(change).flatMap((host): Step[] => {
     const facts = stayingMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes("etcd.yaml")) return [];

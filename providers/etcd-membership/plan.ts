@@ -17,10 +17,10 @@ import type { ListedMember } from "../openshift/etcd/answers.ts";
 import { type ConfReader, addInitialMember, dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../openshift/etcd/quorum.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
+import { leavingAs, stayingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import type { FileFacts } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { etcdUnit, masterPaths } from "../openshift/host/paths.ts";
-import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdService, runsEtcd } from "../openshift/master/facts.ts";
 import { disableManifestCommands, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
@@ -41,7 +41,7 @@ declare module "../change/step.ts" {
 
 /** Every host of etcd that stays must be well, and list the member no more. */
 export function unprovedRemoval({ member }: Step<"remove-member">, world: World, change: Change): string | undefined {
-  const wrong = Object.keys(withRole(change.stays, "etcd")).flatMap((host) => {
+  const wrong = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const fault = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
       if (etcd === undefined) return etcdSeen;
       if (etcd.members.some(({ id }) => id === member)) return `its etcd still lists ${member}`;
@@ -63,9 +63,7 @@ export const planMembership: Planner = (world, change) => {
   const observed = observedMembers(world, change, view.etcd);
   const { verdict, reasons, removals } = decideRemovals(removalQuestion(observed, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
-  const done = Object.keys(withRole(change.leaves, "etcd")).filter(
-    (host) => !removals.some(({ name }) => name === host),
-  );
+  const done = Object.keys(leavingAs(change, "etcd")).filter((host) => !removals.some(({ name }) => name === host));
   const each = removals.flatMap((removal, n): Step[] => {
     const gone = removals.slice(0, n).map(({ id }) => id);
     const present = observed.filter(({ id }) => !gone.includes(id));
@@ -113,7 +111,7 @@ function planHandover(world: World, change: Change, name: string, present: reado
   const facts = leavingMasterFacts(world, change, name);
   // one that does not run cannot be asked to hand over; its removal waits until another leads
   if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return nothing;
-  const to = present.find((candidate) => candidate.healthy && hasRole(change.stays, candidate.name, "etcd"));
+  const to = present.find((candidate) => candidate.healthy && staysAs(candidate.name, change, "etcd"));
   const { etcdctl = "", status } = facts.etcd ?? {};
   const without = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
     ([, version]) => !hasMoveLeader(version),
@@ -191,7 +189,7 @@ export const initialClusterEditor = (reader: ConfReader, world: World, change: C
 
 /** ETCD_INITIAL_CLUSTER of the hosts that stay. */
 export const planConfEdits: Planner = (world, change) =>
-  Object.keys(withRole(change.stays, "etcd")).flatMap((host): Step[] => {
+  Object.keys(stayingAs(change, "etcd")).flatMap((host): Step[] => {
     const { file, reader } = etcdConfOf(world, host);
     const list = editedList(host, file, change, {
       ...initialClusterEditor(reader, world, change),

@@ -11,6 +11,7 @@ import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { faultTolerance } from "../openshift/etcd/quorum.ts";
 import { bracketed } from "../openshift/host/addresses.ts";
+import { membersDown } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { joinMember } from "./apply-join.ts";
@@ -57,11 +58,11 @@ export const etcdMembership = {
     const members = stayingMembers(world, change);
     const view = stayingEtcd(world, change);
     const leader = Object.entries(members).find(([, member]) => member.id === view?.etcd.status?.leaderId)?.[0] ?? "";
-    const { down = [] } = change;
+
     const healthy = Object.keys(members).every(
-      (name) => down.includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
+      (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
     );
-    const mayFail = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - down.length);
+    const mayFail = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - membersDown(change).length);
     return healthy ? { etcd: { members, leader, faultTolerance: mayFail } } : {};
   },
 } satisfies ResourceKind;

@@ -7,9 +7,17 @@ import { etcdConfigBackupStep } from "../master-backup/plan.ts";
 import { type EtcdctlVia, etcdPodName } from "../openshift/etcd/command.ts";
 import { ownEndpoint } from "../openshift/etcd/manifest.ts";
 import { clientUrl } from "../openshift/etcd/shell.ts";
+import {
+  leavesAs,
+  leavingAs,
+  stayingAs,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { hasRole, isEtcdApart, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { isEtcdApart } from "../openshift/host/roles.ts";
 import { Unanswered, refusedAt } from "../text/refusal.ts";
 
 declare module "../change/step.ts" {
@@ -27,7 +35,7 @@ declare module "../change/step.ts" {
 
 /** The data of the healthy staying member with the highest revision, and /etc/etcd of each member. */
 export const planSnapshot: Planner = (world, change) => {
-  const candidates = Object.keys(withRole(change.stays, "etcd")).flatMap((host) => {
+  const candidates = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { etcd } = stayingMasterFacts(world, host);
     return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
   });
@@ -37,12 +45,12 @@ export const planSnapshot: Planner = (world, change) => {
   const { endpoint, named } = snapshotEndpoint(best.host, world, change);
   const v2 =
     best.etcd.v2 || stayingMasters(change).some((host) => stayingMasterFacts(world, host).flanneld !== undefined);
-  const leaving = Object.keys(withRole(change.leaves, "etcd")).filter((host) => {
+  const leaving = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
-    if (facts === undefined || (hasRole(change.leaves, host, "master") && isEmptiedMaster(facts))) return false;
-    return facts.files.etcdConf !== undefined || !isEtcdApart(change.stays);
+    if (facts === undefined || (leavesAs(host, change, "master") && isEmptiedMaster(facts))) return false;
+    return facts.files.etcdConf !== undefined || !isEtcdApart(stayingHosts(change));
   });
-  const configs = [...leaving, ...Object.keys(withRole(change.stays, "etcd"))].map(etcdConfigBackupStep);
+  const configs = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = best.etcd;
   const pod = etcdPodName(stayingMasterFacts(world, best.host).identity.hostname);
   const scope = `snapshot of etcd at revision ${best.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;
@@ -57,7 +65,7 @@ export const planSnapshot: Planner = (world, change) => {
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${scope}; ${describePlannedRehearsal(change)}${named || !hasRole(change.stays, best.host, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
+      title: `${scope}; ${describePlannedRehearsal(change)}${named || !staysAs(best.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
       commands: [`etcdctl --endpoints ${endpoint} snapshot save /var/lib/etcd/… (${describeEtcdctlPlace(via, pod)})`],
     },
     ...planDrill(world, change),
@@ -75,7 +83,7 @@ export function snapshotEndpoint(host: string, world: World, change: Change): { 
   const endpoint =
     manifest && refusedAt(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
   return {
-    endpoint: endpoint ?? clientUrl(withRole(change.stays, "etcd")[host] ?? ""),
+    endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
     named: endpoint !== undefined,
   };
 }

@@ -2,10 +2,10 @@
 import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { etcdQuestions, etcdShell } from "../openshift/etcd/shell.ts";
+import { staysAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { scriptInParts } from "../openshift/host/framed-answers.ts";
 import { apiPortShell, readinessShell } from "../openshift/host/probe.ts";
-import { hasRole } from "../openshift/host/roles.ts";
 import { masterFacts } from "../openshift/master/facts.ts";
 import { Harm } from "../remote/host/errors.ts";
 import { askHost } from "../remote/host/host.ts";
@@ -24,7 +24,7 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
     if (harm !== undefined) throw new Harm(`${name}: ${harm}`);
     if (failed !== undefined) throw new Error(`${name}: ${failed}`);
   }
-  if (hasRole(context.change.stays, name, "master")) await awaitMasterHealth(context, name);
+  if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
 }
 
 async function restartPlainly(context: StepContext, name: string): Promise<void> {
@@ -39,7 +39,7 @@ async function restartPlainly(context: StepContext, name: string): Promise<void>
 
 /** Two masters must never be without etcd at once; a master without a member needs only its API. */
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
-  const hasMember = hasRole(context.change.stays, name, "etcd");
+  const hasMember = staysAs(name, context.change, "etcd");
   const host = hostOfChange(context, name);
   const script = scriptInParts(`${apiPortShell}${readinessShell("ready")}
 part ready ready

@@ -4,13 +4,13 @@ import { stayingMasterFacts } from "../change/planner.ts";
 import { asJoining } from "../change/returns.ts";
 import type { Planner } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
-import { hasRole } from "../openshift/host/roles.ts";
+import { staysAs } from "../openshift/host/change-hosts.ts";
 import { addEndpoint, dropEndpoint, endpointsIn } from "./edit-endpoints.ts";
 import { endpointsEditor, planOnEveryHost } from "./plan.ts";
 
 export const planFlannelIn: Planner = (world, change) => {
   const list: ListReturn = { ...endpointsEditor(world, asJoining(change)), where: "the etcd endpoints", role: "etcd" };
-  const nodes = filterKeys(world.nodes, (host) => !hasRole(change.stays, host, "master"));
+  const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
   return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
 };
 

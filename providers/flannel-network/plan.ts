@@ -11,9 +11,9 @@ import {
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
+import { hasOperation, stayingMasters, staysAs } from "../openshift/host/change-hosts.ts";
 import { type FileFacts, type ServiceFacts, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { hasRole, stayingMasters } from "../openshift/host/roles.ts";
 import type { NodeFacts } from "../openshift/master/facts.ts";
 import { addEndpoint, dropEndpoint } from "./edit-endpoints.ts";
 import { restartAloneCommand } from "./restart-script.ts";
@@ -28,18 +28,18 @@ declare module "../change/step.ts" {
 }
 
 /** What is wrong on the host after flanneld's restart; on a master, etcd and the API must work too. */
-export function flannelNotWell(step: Step<"restart-flannel">, world: World, { stays }: Change): string | undefined {
+export function flannelNotWell(step: Step<"restart-flannel">, world: World, change: Change): string | undefined {
   const facts = world.hosts[step.host] ?? world.nodes[step.host];
   if (!isReachable(facts)) return "it cannot be asked";
   if (facts.flanneld?.active !== true) return "flanneld is not active";
-  if (!("readiness" in facts) || !hasRole(stays, step.host, "master")) return undefined;
-  if (hasRole(stays, step.host, "etcd") && facts.etcd?.healthy !== true)
+  if (!("readiness" in facts) || !staysAs(step.host, change, "master")) return undefined;
+  if (staysAs(step.host, change, "etcd") && facts.etcd?.healthy !== true)
     return `its etcd is not healthy (${facts.etcd?.detail ?? facts.etcdSeen})`;
   return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
 }
 
 export const planFlannel: Planner = (world, change) => {
-  if (nobodyEverLeft(change) || change.returns !== undefined) return [];
+  if (nobodyEverLeft(change) || hasOperation(change, "return")) return [];
   return planOnEveryHost(world, change, (host, file) => endpointsStep(host, file, world, change));
 };
 

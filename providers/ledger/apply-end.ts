@@ -2,8 +2,8 @@
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
+import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
 import { mostFinishedLines } from "../openshift/master/probe.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";

@@ -2,23 +2,32 @@
 import { removalPlansFor } from "../chain.ts";
 import { ownLogInOf } from "../change/log-ins.ts";
 import { withNamesOfNodes } from "../change/nodes.ts";
-import type { Change, ReturningMaster } from "../change/world.ts";
-import { filterKeys, mapValues } from "../collections.ts";
+import type { Change } from "../change/world.ts";
+import { filterKeys, mapValues, ownValue } from "../collections.ts";
+import {
+  type ChangeHost,
+  type HostOperations,
+  type LostRoles,
+  type ReturningMaster,
+  hostNamesOf,
+  logInsOf,
+  removedMembers,
+  retiredMasters,
+} from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import type { HostNames } from "../openshift/host/identity.ts";
-import { type ClusterHost, addressesOf, allWithRole, withoutEtcdRole } from "../openshift/host/roles.ts";
+import { type ClusterHost, addressesOf, hasAnyRole } from "../openshift/host/roles.ts";
 import { type Settings, declaredHosts } from "../settings.ts";
 import {
+  type HostRecord,
   type Ledger,
   type MasterReturn,
   type Operation,
-  type OperationRole,
   fieldOf,
   isReturn,
   listOperations,
   masterRoles,
+  operationRoles,
   operationsOn,
-  removalsOn,
   updateOperations,
   withField,
   withOperations,
@@ -32,8 +41,31 @@ const returningMaster = (operation: MasterReturn): ReturningMaster => {
   return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
 };
 
-const unlessEmpty = <T extends Record<string, object>>(fields: T): Partial<T> =>
-  filterKeys(fields, (_key, value) => Object.keys(value).length > 0) as Partial<T>;
+/** An undefined field is left out. */
+const defined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
+  filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
+
+function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
+  const [master, etcd, node] = operationRoles.map((role) =>
+    operations[role]?.state === "open" ? operations[role] : undefined,
+  );
+  const isReturning = isReturn(master) && !master.listsOnly;
+  const member = etcd?.direction === "out" ? { ...asHost(etcd), ...(etcd.listsOnly && { roles: [] }) } : undefined;
+  return defined<HostOperations>({
+    removal: master?.direction === "out" ? asHost(master) : member,
+    nodeRemoval: node && asHost(node),
+    return: isReturning ? returningMaster(master) : undefined,
+    rejoin: etcd?.direction === "in" || undefined,
+    adoption: (master?.direction === "in" && !isReturning) || undefined,
+  });
+}
+
+const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: boolean): LostRoles =>
+  defined<LostRoles>({
+    master: operations.master?.direction === "out" && !isDeclaredMaster ? operations.master.address : undefined,
+    etcd: operations.etcd?.direction === "out" ? asHost(operations.etcd) : undefined,
+    node: operations.node !== undefined && operations.node.state !== "superseded" ? node : undefined,
+  });
 
 /** @param masters in place of those of the configuration */
 export function changeOf(
@@ -41,47 +73,27 @@ export function changeOf(
   settings: Settings,
   masters: HostAddresses = addressesOf(settings.masters),
 ): Change {
-  const open = (role: OperationRole, direction: Operation["direction"]): Record<string, Operation> =>
-    filterKeys(operationsOn(ledger, role), (_name, each) => each.state === "open" && each.direction === direction);
-  const arrivals = open("master", "in");
-  const returns = mapValues(arrivals, (each) =>
-    isReturn(each) && !each.listsOnly ? returningMaster(each) : undefined,
-  );
-  const joins = Object.keys(open("etcd", "in"));
-  const members = mapValues(open("etcd", "out"), (each) => ({ ...asHost(each), ...(each.listsOnly && { roles: [] }) }));
-  const nodesOut = filterKeys(fieldOf(ledger, "node"), (name) => {
-    const state = ledger.hosts[name]?.operations?.node?.state;
-    return state !== undefined && state !== "superseded";
+  const declared = declaredHosts(settings, masters);
+  const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...ledger.hosts }, (_host, name) => {
+    const record = ownValue(ledger.hosts, name) ?? {};
+    const [line, operations] = [ownValue(declared, name), openOperationsOf(record)];
+    const keeps = line && operations.rejoin ? { ...line, roles: line.roles.filter((role) => role !== "etcd") } : line;
+    const isControlPlane = [line, operations.removal].some((host) => host && hasAnyRole(host, ["master", "etcd"]));
+    const hasLine = Object.hasOwn(masters, name) || Object.hasOwn(settings.etcd.hosts, name);
+    const ownLogIn = hasLine || operations.removal ? ownLogInOf(settings, name) : undefined;
+    const lastLogIn = operations.removal && !hasLine ? record.logIn : undefined;
+    return defined<ChangeHost>({
+      keeps: operations.return ? undefined : keeps,
+      operations,
+      lost: lostRolesOf(record, Object.hasOwn(masters, name)),
+      // the names of a host that has left may be another host's by now
+      names: isControlPlane || operations.return ? record.names : undefined,
+      logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
+    });
   });
-  const hosts = {
-    stays: filterKeys(withoutEtcdRole(declaredHosts(settings, masters), joins), (name) => !(name in returns)),
-    leaves: { ...members, ...mapValues(open("master", "out"), asHost) },
-    ...unlessEmpty({
-      returns,
-      joins,
-      adopts: Object.keys(arrivals).filter((name) => !(name in returns)),
-      membersOut: mapValues(removalsOn(ledger, "etcd"), asHost),
-      nodesOut,
-      leavingNodes: mapValues(open("node", "out"), asHost),
-      finishes: listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : [])),
-    }),
-  };
-  // the names of a host that has left may be another host's by now
-  const present = { ...allWithRole(hosts, "master", "etcd"), ...returns };
-  const called = filterKeys(fieldOf(ledger, "names"), (name) => name in present) as Record<string, HostNames>;
-  const declared = { ...masters, ...addressesOf(settings.etcd.hosts) };
-  const logIns = mapValues(
-    { ...hosts.leaves, ...declared },
-    (_host, name) => ownLogInOf(settings, name) ?? (name in declared ? undefined : ledger.hosts[name]?.logIn),
-  );
-  return {
-    ...hosts,
-    retired: addressesOf(filterKeys(removalsOn(ledger, "master"), (name) => !(name in masters))),
-    settings,
-    removals: removalPlansFor(settings),
-    called: withNamesOfNodes(called, hosts),
-    logIns: { ...mapValues(hosts.leavingNodes ?? {}, (_host, name) => nodesOut[name]?.logIn), ...logIns },
-  };
+  const finishes = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
+  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals: removalPlansFor(settings) };
+  return withNamesOfNodes(change, hostNamesOf(change));
 }
 
 /** The ledger in which nothing is worked on. */
@@ -102,9 +114,9 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
   });
 
 /** Remembers the other names and the SSH settings of the change's hosts. Those of hosts that have left stay. */
-export function withNamesOf(ledger: Ledger, { retired, membersOut, called = {}, logIns = {} }: Change): Ledger {
-  const left = { ...retired, ...membersOut };
+export function withNamesOf(ledger: Ledger, change: Change): Ledger {
+  const left = { ...retiredMasters(change), ...removedMembers(change) };
   const ofLeft = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
-  const named = withField(ledger, "names", { ...ofLeft(fieldOf(ledger, "names")), ...called });
-  return withField(named, "logIn", { ...ofLeft(fieldOf(ledger, "logIn")), ...logIns });
+  const named = withField(ledger, "names", { ...ofLeft(fieldOf(ledger, "names")), ...hostNamesOf(change) });
+  return withField(named, "logIn", { ...ofLeft(fieldOf(ledger, "logIn")), ...logInsOf(change) });
 }

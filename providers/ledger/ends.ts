@@ -4,9 +4,9 @@
  */
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
+import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
 import { type Ledger, updateOperations } from "./ledger.ts";
 
 declare module "../change/step.ts" {

@@ -1,6 +1,6 @@
 /** One record per host: how it is declared, who it is, and its operations. The state stores it; docs/state.md explains it. */
 import { z } from "zod";
-import { filterKeys, mapValues } from "../collections.ts";
+import { filterKeys, mapValues, ownValue } from "../collections.ts";
 import { nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { logInFields } from "../settings.ts";
@@ -192,9 +192,6 @@ export function withField<K extends keyof HostRecord>(
   );
   return { ...ledger, hosts: withoutEmpty(hosts) };
 }
-
-const ownValue = <T>(map: Readonly<Record<string, T>>, name: string): T | undefined =>
-  Object.hasOwn(map, name) ? map[name] : undefined;
 
 /** Replaces the operations on one role: a host without one loses it. */
 export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R, operations: Operations<R>): Ledger =>

@@ -19,9 +19,23 @@ import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { balancerProbeOptions } from "../openshift/haproxy/probe.ts";
+import { withLeaving } from "../openshift/host/change-edits.ts";
+import {
+  allWithRole,
+  hostNamesOf,
+  leavingAs,
+  leavingHosts,
+  leavingNodes,
+  rejoiningMasters,
+  returningHosts,
+  returningMasters,
+  stayingAs,
+  stayingHosts,
+  undeclaredLeaving,
+} from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../openshift/host/facts.ts";
-import { identityOf, nodeNameOf, returningMasters } from "../openshift/host/identity.ts";
-import { type ClusterHosts, addressesOf, allWithRole, undeclaredLeaving, withRole } from "../openshift/host/roles.ts";
+import { identityOf, nodeNameOf } from "../openshift/host/identity.ts";
+import { type ClusterHosts, addressesOf } from "../openshift/host/roles.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
@@ -133,11 +147,11 @@ export class CachedLooks {
     asks: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
     const key = JSON.stringify([
-      change.stays,
-      change.leaves,
-      change.joins,
-      change.returns,
-      change.leavingNodes,
+      stayingHosts(change),
+      leavingHosts(change),
+      rejoiningMasters(change),
+      returningHosts(change),
+      leavingNodes(change),
       [...begun],
     ]);
     const outdatings = this.#outdatings;
@@ -149,8 +163,8 @@ export class CachedLooks {
     const first = { ...seenBefore, nodes };
     const named = withSeenNames(first, change);
     const left = filterKeys(
-      change.leaves,
-      (name, host) => begun.has(name) && isLeftInCluster(first, { ...named, leaves: { [name]: host } }),
+      leavingHosts(change),
+      (name, host) => begun.has(name) && isLeftInCluster(first, withLeaving(named, { [name]: host })),
     );
     const base = {
       ...first,
@@ -167,8 +181,8 @@ export class CachedLooks {
       ),
     );
     const world = Object.assign({ ...base }, ...more) as World;
-    const leaves = filterKeys(change.leaves, (name, { roles }) => name in world.hosts || roles.length === 0);
-    return { world, change: { ...known, leaves } };
+    const leaves = filterKeys(leavingHosts(change), (name, { roles }) => name in world.hosts || roles.length === 0);
+    return { world, change: withLeaving(known, leaves) };
   }
 
   /** The cached answer if it is recent enough, else a new one. */
@@ -187,13 +201,13 @@ export class CachedLooks {
   }
 
   async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
-    const now = filterKeys(withRole(change.leaves, "master", "etcd"), (name) => !begun.has(name));
-    const withNodesLeaving = withLeavingNodes(change);
-    const nodes = addressesOf(change.leavingNodes ?? {});
+    const now = filterKeys(leavingAs(change, "master", "etcd"), (name) => !begun.has(name));
+    const withNodes = withLeavingNodes(change);
+    const nodes = addressesOf(leavingNodes(change));
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
-      this.hosts({ ...withRole(change.stays, "master", "etcd"), ...returningMasters(change), ...now, ...nodes }),
+      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...now, ...nodes }),
       this.#balancers(change),
-      this.#inventory(withNodesLeaving),
+      this.#inventory(withNodes),
       this.#cluster(change),
       this.#probes.local(this.#session),
     ]);
@@ -212,7 +226,7 @@ export class CachedLooks {
 
   /** The archived certificate authorities of leaving hosts that cannot be asked. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
-    const gone = filterKeys(change.leaves, (name) => name in hosts && !isReachable(hosts[name]));
+    const gone = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
     return awaitValues(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
   }
 
@@ -313,8 +327,8 @@ export class CachedLooks {
   /** On the first master that stays and can answer. */
   async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
-    const leaving = Object.keys(withRole(withLeavingNodes(change).leaves, "node"));
-    const staying = withRole(change.stays, "master");
+    const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
+    const staying = stayingAs(change, "master");
     // whether the only master stays or comes back may not be judged yet
     const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
@@ -325,8 +339,15 @@ export class CachedLooks {
   }
 }
 
-const hostsAsKey = ({ stays, leaves, called, joins, returns, leavingNodes }: Change): string =>
-  JSON.stringify([stays, leaves, called, joins, returns, leavingNodes]);
+const hostsAsKey = (change: Change): string =>
+  JSON.stringify([
+    stayingHosts(change),
+    leavingHosts(change),
+    hostNamesOf(change),
+    rejoiningMasters(change),
+    returningHosts(change),
+    leavingNodes(change),
+  ]);
 
 function orUnreachable<T extends object>(ask: () => T): T | Unreachable {
   try {

@@ -5,7 +5,7 @@ import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
 import { filterKeys, groupBy, sumOf } from "../collections.ts";
 import { olderKeys } from "../ledger/migrate.ts";
-import { retiringHosts } from "../openshift/host/roles.ts";
+import { isLeaving, retiringHosts } from "../openshift/host/change-hosts.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { textMapIn } from "./inputs.ts";
@@ -50,7 +50,7 @@ export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): 
   const about = "node" in step && typeof step.node === "string" ? step.node : step.host;
   if (kind.retiresNodes === undefined) return retiringHosts(change);
   if (isLeavingNode(about, change)) return [about];
-  const nodes = about in change.leaves ? [] : leavingNodeNames(change);
+  const nodes = isLeaving(about, change) ? [] : leavingNodeNames(change);
   return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];
 }
 

@@ -21,6 +21,7 @@ import {
   listOperations,
   mustStartNothing,
 } from "../ledger/ledger.ts";
+import { hasOperation } from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
@@ -173,7 +174,7 @@ export class Lifecycle {
   async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
     const { asks = [], asksForNodes = [] } = this.#kind;
-    const all = [...asks, ...(wanted.leavingNodes === undefined ? [] : asksForNodes), ...more];
+    const all = [...asks, ...(!hasOperation(wanted, "nodeRemoval") ? [] : asksForNodes), ...more];
     const { world, change } = await session.look(wanted, undefined, all);
     const { known, lines } = session.learnt;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };

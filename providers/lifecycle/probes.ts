@@ -2,7 +2,7 @@
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { ArchiveState, StoredFile } from "../archive/remote/local-archive.ts";
 import type { KeptFile } from "../change/undeclared-facts.ts";
-import type { LocalFacts, ReturningMaster } from "../change/world.ts";
+import type { LocalFacts } from "../change/world.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
@@ -11,8 +11,8 @@ import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { MemberAddress, MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { BalancerProbe } from "../openshift/haproxy/probe.ts";
+import type { KnownHosts, ReturningMaster } from "../openshift/host/change-hosts.ts";
 import type { FileReplacement, Unknown, Unreachable } from "../openshift/host/facts.ts";
-import type { KnownHosts } from "../openshift/host/identity.ts";
 import type { AnsibleAnswer, ExpectedHosts } from "../openshift/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
@@ -79,7 +79,7 @@ export interface ClusterProbes {
 }
 
 /** The names of Nodes, where they differ from the declared ones. */
-export type NodeNames = Pick<KnownHosts, "called">;
+export type NodeNames = KnownHosts;
 
 export interface AnsibleCheck {
   readonly inventory: InventoryFacts;

@@ -7,8 +7,15 @@ import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import type { ClusterProof } from "../cluster-proof/plan.ts";
+import {
+  leavingMembers,
+  rejoiningMasters,
+  retiringHosts,
+  returningHosts,
+  stayingMasters,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import { hasRole, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
 import { standingNow } from "../pages/cluster-standing.ts";
 import { planDocument } from "../pages/document.ts";
 import { endPage } from "../pages/end-page.ts";
@@ -193,9 +200,9 @@ export class RunPages {
         (name) => before !== undefined && leavingNow(change, before).includes(name),
       ),
       retiredNodes: leavingNodeNames(change),
-      outOfEtcd: leavingMembers(change).filter((name) => hasRole(change.stays, name, "master")),
-      joined: change.joins ?? [],
-      returned: Object.keys(change.returns ?? {}),
+      outOfEtcd: leavingMembers(change).filter((name) => staysAs(name, change, "master")),
+      joined: rejoiningMasters(change),
+      returned: Object.keys(returningHosts(change)),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: adoptedNow(change, before),
       steps: this.#done.length,

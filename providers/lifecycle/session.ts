@@ -7,8 +7,19 @@ import { ownLogInOf } from "../change/log-ins.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { withFirstSeen } from "../openshift/cluster/before.ts";
+import {
+  type KnownHosts,
+  adoptedMasters,
+  hasOperation,
+  leavingMasters,
+  leavingMembers,
+  leavingNodes,
+  logInsOf,
+  rejoiningMasters,
+  returningHosts,
+  stayingAs,
+} from "../openshift/host/change-hosts.ts";
 import type { HostAddresses, Unreachable } from "../openshift/host/facts.ts";
-import { leavingMasters, leavingMembers, withRole } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { armFaults } from "../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
@@ -138,7 +149,7 @@ export class Session {
     begun?: ReadonlySet<string>,
     asks?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
-    Object.assign(this.#logIns, change.logIns);
+    Object.assign(this.#logIns, logInsOf(change));
     const result = await withTiming("look", (asks ?? []).join(), () => this.#looks.at(change, begun, asks));
     this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
     return result;
@@ -166,16 +177,9 @@ export class Session {
   }
 
   /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
-  async permit({
-    stays,
-    leaves,
-    returns,
-    leavingNodes,
-    joins = [],
-    adopts = [],
-  }: Pick<Change, "stays" | "leaves" | "returns" | "leavingNodes" | "joins" | "adopts">): Promise<void> {
+  async permit(change: KnownHosts): Promise<void> {
     await requireEngine();
-    const masters = withRole(stays, "master");
+    const masters = stayingAs(change, "master");
     if (this.#lock === undefined) this.record.prepare();
     this.#lock ??= this.driver
       .lock(
@@ -193,15 +197,15 @@ export class Session {
       throw error;
     });
     await lock.prove();
-    const members = leavingMembers({ leaves });
+    const members = leavingMembers(change);
     await this.record.begin({
-      leaves: leavingMasters({ leaves }),
+      leaves: leavingMasters(change),
       stays: Object.keys(masters),
       ...(members.length > 0 && { members }),
-      ...(leavingNodes && { nodes: Object.keys(leavingNodes) }),
-      ...(returns && { returns: Object.keys(returns) }),
-      ...(joins.length > 0 && { joins }),
-      ...(adopts.length > 0 && { adopts }),
+      ...(hasOperation(change, "nodeRemoval") && { nodes: Object.keys(leavingNodes(change)) }),
+      ...(hasOperation(change, "return") && { returns: Object.keys(returningHosts(change)) }),
+      ...(rejoiningMasters(change).length > 0 && { joins: rejoiningMasters(change) }),
+      ...(adoptedMasters(change).length > 0 && { adopts: adoptedMasters(change) }),
       ...(this.#only && { only: this.#only }),
     });
   }

@@ -6,8 +6,8 @@ import { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { addHostServers } from "../openshift/haproxy/new-servers.ts";
 import { apiLines, identityAtBalancer } from "../openshift/haproxy/switch.ts";
+import { adoptedMasters, hasOperation, leavingMasters } from "../openshift/host/change-hosts.ts";
 import { fileWithText, isReachable } from "../openshift/host/facts.ts";
-import { leavingMasters } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /**
@@ -16,7 +16,7 @@ import { unlessRefused } from "../text/refusal.ts";
  */
 export function adoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
   const identity = (name: string) => identityAtBalancer(facts, name, change);
-  const added = (change.adopts ?? []).filter((name) => apiLines(facts.config, identity(name)).length === 0);
+  const added = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
   if (added.length === 0) return { config: facts.config, added };
   const staying = Object.keys(establishedMasters(change));
   const others = (staying.length > 0 ? staying : leavingMasters(change)).map(identity);
@@ -32,7 +32,7 @@ export function balancerWith(facts: BalancerFacts, { files }: HaproxyConfig): Ba
 
 /** The world as the steps after those of the load balancers find it. */
 export function withAdoptedServers(world: World, change: Change): World {
-  if (change.adopts === undefined) return world;
+  if (!hasOperation(change, "adoption")) return world;
   const balancers = mapValues(world.balancers, (facts) =>
     isReachable(facts)
       ? (unlessRefused(() => balancerWith(facts, adoptedServers(facts, change).config)) ?? facts)

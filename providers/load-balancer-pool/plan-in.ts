@@ -9,8 +9,9 @@ import { planBalancerReturn } from "../node-drain/plan.ts";
 import { hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf } from "../openshift/haproxy/remembered-lines.ts";
 import { identityAtBalancer, switchableLines } from "../openshift/haproxy/switch.ts";
+import { returningHosts, returningMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { identityOf, returningMasters } from "../openshift/host/identity.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { isOutOfPool } from "./plan.ts";
@@ -64,7 +65,7 @@ function formerLines(balancer: string, world: World, change: Change): KnownLines
 /** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
 export function poolsToLeave(name: string, world: World, change: Change): string[] {
   if (
-    change.returns?.[name]?.anew !== true ||
+    returningHosts(change)[name]?.anew !== true ||
     ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") !== false
   )
     return [];

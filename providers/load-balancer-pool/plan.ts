@@ -29,9 +29,19 @@ import {
   switchableLines,
 } from "../openshift/haproxy/switch.ts";
 import { canonicalAddress, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
+import { withLeaving, withStaying } from "../openshift/host/change-edits.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  leavingAs,
+  leavingHosts,
+  leavingMasters,
+  stayingHosts,
+  stayingMasters,
+} from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { allWithRole, leavingMasters, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { withRole } from "../openshift/host/roles.ts";
 import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal, refusedAt, unlessRefused } from "../text/refusal.ts";
@@ -79,7 +89,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
     );
   });
   for (const entry of unknown.filter(({ address }) => !names.some((host) => isAddressOf(host, addressPart(address)))))
-    for (const name of Object.keys(withRole(change.leaves, "master"))) {
+    for (const name of leavingMasters(change)) {
       const known = hostServerEntries(facts.config, identityAtBalancer(facts, name, change));
       if (known.some(({ section }) => section === entry.section)) continue;
       throw new Refusal(
@@ -94,7 +104,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
 /** A name that resolves to a leaving host and to others: neither keeping nor dropping its line would be right. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
-  for (const [name, address] of Object.entries(withRole(change.leaves, "master", "node"))) {
+  for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
     const addresses = addressesAtBalancer(facts, address);
     for (const { file, line, section, address: written } of lines) {
       const resolved = facts.aliases[addressPart(written).toLowerCase()] ?? [];
@@ -121,7 +131,7 @@ export const planBalancer =
     const settings = change.settings.loadBalancers[balancer];
     if (settings?.kind !== "haproxy") return [];
     const back = mastersWithLostLines(world, change, balancer, knownLines);
-    const adopts = (change.adopts ?? []).length > 0;
+    const adopts = adoptedMasters(change).length > 0;
     const isIdle = nobodyLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
     if (isIdle && !adopts) return [];
     const facts = answeredBalancer(world, change, balancer);
@@ -131,7 +141,7 @@ export const planBalancer =
     const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
     if (!isServing || (added.length === 0 && !(adopts && facts.unloaded))) return balanceSteps(pools, facts, change);
     return [
-      ...balanceSteps({ ...pools, back: [] }, facts, { ...change, leaves: {} }),
+      ...balanceSteps({ ...pools, back: [] }, facts, withLeaving(change, {})),
       ...balanceSteps({ ...pools, added: [] }, balancerWith(facts, config), change),
     ];
   };
@@ -206,7 +216,7 @@ function withoutLeavingServers(
   const dropped: PoolServer[] = [];
   const peers: string[] = [];
   const takesOut: string[] = [];
-  for (const name of Object.keys(withRole(change.leaves, "master", "node"))) {
+  for (const name of Object.keys(leavingAs(change, "master", "node"))) {
     const identity = identityAtBalancer(facts, name, change);
     peers.push(...peersOf(hostServerEntries(config, identity), identity));
     const result = dropHostServers(config, identity, change.settings.acknowledge);
@@ -271,12 +281,12 @@ export function unrestorableLines(world: World, change: Change, balancer: string
 export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return before;
-  const stays = { ...change.leaves, ...change.stays };
+  const stays = { ...leavingHosts(change), ...stayingHosts(change) };
   const names = Object.keys(withRole(stays, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
   // as long as a line is lost, the place where it stood is not forgotten
   const whole = names.every(
-    (name) => withLostLines(facts.config, facts, before, name, { ...change, stays }) === facts.config,
+    (name) => withLostLines(facts.config, facts, before, name, withStaying(change, stays)) === facts.config,
   );
   return whole ? (unlessRefused(() => knownLinesOf(facts.config, identities)) ?? before) : before;
 }
@@ -302,7 +312,7 @@ export function serversBesideNodes(facts: BalancerFacts, change: Change): { sect
       .map(({ section }) => section),
   );
   if (sections.size === 0) return [];
-  const going = linesOf(Object.keys(withRole(change.leaves, "master", "node")));
+  const going = linesOf(Object.keys(leavingAs(change, "master", "node")));
   const staying = serverEntries(facts.config).filter(
     (entry) => isUp(entry) && !going.some(({ file, line }) => file === entry.file && line === entry.line),
   );

@@ -1,8 +1,10 @@
 /** Which hosts are in service. The archive of any other must not displace the one that has its keys. */
 import type { Change, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
+import { withStaying } from "../openshift/host/change-edits.ts";
+import { leavesAs, leavingAs, stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { type Role, hasRole, withRole } from "../openshift/host/roles.ts";
+import { type Role, withRole } from "../openshift/host/roles.ts";
 import { type MasterFacts, runsEtcd } from "../openshift/master/facts.ts";
 import { Refusal } from "../text/refusal.ts";
 
@@ -13,10 +15,10 @@ const servesAs = (role: Role, facts: MasterFacts): boolean =>
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
 /** The leaving hosts that answer and are out of service. They may have lost keys, so none of their archives expires. */
-export const leavingOutOfService = (world: World, { leaves }: Change): string[] =>
-  Object.keys(withRole(leaves, "master", "etcd")).filter((name) => {
+export const leavingOutOfService = (world: World, change: Change): string[] =>
+  Object.keys(leavingAs(change, "master", "etcd")).filter((name) => {
     const facts = world.hosts[name];
-    return isReachable(facts) && !servesAs(hasRole(leaves, name, "master") ? "master" : "etcd", facts);
+    return isReachable(facts) && !servesAs(leavesAs(name, change, "master") ? "master" : "etcd", facts);
   });
 
 /** A master whose credentials were destroyed, or an empty machine: it could not be restored from a new archive. */
@@ -30,8 +32,8 @@ export const isEmptiedMaster = (facts: MasterFacts): boolean =>
  */
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {
   const missed: string[] = [];
-  const declared = withRole(change.stays, "master", "etcd");
-  const stays = mapValues(change.stays, (host, name) => {
+  const declared = stayingAs(change, "master", "etcd");
+  const stays = mapValues(stayingHosts(change), (host, name) => {
     const facts = world.hosts[name];
     if (!(name in declared)) return undefined;
     const roles = isReachable(facts) ? host.roles.filter((role) => servesAs(role, facts)) : [];
@@ -55,5 +57,5 @@ export function hostsInService(world: World, change: Change): { change: Change; 
       "backup-foreign",
       `nothing was backed up: ${clusters[0]?.[0] ?? ""} and ${other[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
     );
-  return { change: { ...change, stays }, missed };
+  return { change: withStaying(change, stays), missed };
 }

@@ -3,8 +3,8 @@ import { masterContent, tarSkipsVolumes } from "../archive/archive-script.ts";
 import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
+import { leavesAs, leavingMasters, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { mountsOf, pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { destroyableCredentials } from "../retirement-report/credential-table.ts";
 import { isEmptiedMaster } from "./in-service.ts";
@@ -27,7 +27,7 @@ declare module "../change/step.ts" {
 /** A fresh, verified set of every master that can be reached and has its files; the leaving ones first of all. */
 export const planBackups = (world: World, change: Change): Step<"backup">[] =>
   [
-    ...Object.keys(withRole(change.leaves, "master")).filter((name) => {
+    ...leavingMasters(change).filter((name) => {
       const facts = leavingMasterFacts(world, change, name);
       return facts !== undefined && !isEmptiedMaster(facts);
     }),
@@ -46,7 +46,7 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, encrypt } = change.settings.backup;
   // credentials are destroyed only if an archive holds them, so they are backed up too
-  const destroyed = change.settings.credentials === "destroy" && hasRole(change.leaves, host, "master");
+  const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
   const files = destroyed
     ? destroyableCredentials(host, directory).flatMap((credential) => credential.files ?? [])
     : [];

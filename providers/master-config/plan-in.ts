@@ -5,8 +5,8 @@ import { asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
+import { retiredMasters, stayingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
-import { asMasters, stayingMasters } from "../openshift/host/roles.ts";
 import {
   addClientUrl,
   addNoProxy,
@@ -20,7 +20,7 @@ import { clientUrlsEditor, noProxyEditor } from "./plan.ts";
 /** Nothing is restarted: a running API works without the added endpoint. */
 export const planMasterConfigIn: Planner = (world, change) => {
   const joining = asJoining(change);
-  const { add, drop } = clientUrlsEditor(world, joining, () => Object.keys(change.stays));
+  const { add, drop } = clientUrlsEditor(world, joining, () => Object.keys(stayingHosts(change)));
   const config: ListReturn = {
     where: "etcdClientInfo.urls and masterCount (the API is not restarted)",
     role: "etcd",
@@ -61,9 +61,8 @@ export function withCurrentNoProxy(text: string, { peer, world, change }: OwnLis
       .filter((master) => !items.some((item) => isAddressOf(master, item)))
       .flatMap((master) => [...new Set(dropNoProxy(theirs, master).dropped.map(({ value }) => value))]),
   );
-  const retired = { stays: {}, leaves: asMasters(change.retired ?? {}) };
   const isInUse = (host: HostIdentity): boolean => dropNoProxy(theirs, host).dropped.length > 0;
-  return Object.keys(retired.leaves)
-    .map((name) => identityOf(name, retired))
+  return Object.entries(retiredMasters(change))
+    .map(([retired, address]): HostIdentity => ({ name: retired, addresses: [address] }))
     .reduce((now, host) => (isInUse(host) ? now : dropNoProxy(now, host).text), added);
 }

@@ -16,10 +16,17 @@ import type { Change, Planner, World } from "../change/world.ts";
 import { withAdoptedServers } from "../load-balancer-pool/adopted-servers.ts";
 import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
+import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  hasOperation,
+  stayingHosts,
+  stayingMasters,
+} from "../openshift/host/change-hosts.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { allWithRole, leavingAs, stayingMasters } from "../openshift/host/roles.ts";
 import {
   addClientUrl,
   addNoProxy,
@@ -76,7 +83,7 @@ export const planMasterConfig: Planner = (world, change) => {
     // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
     const isOld =
       change.settings.restart === "now" &&
-      change.returns === undefined &&
+      !hasOperation(change, "return") &&
       (changed ||
         facts.listeners.some(({ port, since }) => port === facts.apiPort && since > 0 && since <= facts.configChanged));
     const node = identityOf(host, change);
@@ -92,7 +99,7 @@ export const planMasterConfig: Planner = (world, change) => {
       title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
       commands: [
         ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
-        ...(count > 1 ? [withdrawCommands(change.stays[host]?.address ?? host)] : []),
+        ...(count > 1 ? [withdrawCommands(stayingHosts(change)[host]?.address ?? host)] : []),
         "master-restart api",
         ...around.map((name) => `${name}: put back, proved UP`),
       ],
@@ -138,9 +145,9 @@ function configStep(host: string, file: FileFacts, world: World, change: Change)
 }
 
 function envStep(host: string, file: FileFacts, change: Change): Step | undefined {
-  const list = editedList(host, file, leavingAs(change, "master"), {
+  const list = editedList(host, file, onlyLeavingAs(change, "master"), {
     ...noProxyEditor(change),
-    coming: change.adopts ?? [],
+    coming: adoptedMasters(change),
   });
   return list && fileEditStep(host, list.edit, listEditInWords(list, "NO_PROXY"), list.dropped);
 }

@@ -6,8 +6,8 @@
 import type { Change, World } from "../change/world.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
+import { leavingMasters } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { leavingMasters } from "../openshift/host/roles.ts";
 import { hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { restartMaster } from "./apply-restart-api.ts";
 import { planMasterConfigIn } from "./plan-in.ts";

@@ -1,7 +1,7 @@
 /** Which credentials a retired master lacks, and their contents in its newest whole archive. */
 import { join } from "node:path";
-import type { ReturningMaster } from "../change/world.ts";
 import type { ProbeContext } from "../lifecycle/probes.ts";
+import type { ReturningMaster } from "../openshift/host/change-hosts.ts";
 import { type Unknown, fileFromBytes } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { askHost } from "../remote/host/host.ts";

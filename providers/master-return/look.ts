@@ -2,11 +2,12 @@
 import type { LookAccess } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys, mapValues } from "../collections.ts";
+import { hasOperation, returningHosts, stayingAs } from "../openshift/host/change-hosts.ts";
 import { type Unknown, ifReachable, isReachable, partText } from "../openshift/host/facts.ts";
 import { answerPartsInOrder, largestFile, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { addressesOf, withRole } from "../openshift/host/roles.ts";
+import { addressesOf } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
@@ -22,17 +23,16 @@ const [mostCopies, askedAtOnce] = [8, 20];
 
 /** The part `forReturn` of the world, and the facts that empty machines will have. Never throws. */
 export async function lookForReturn(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
-  const { returns } = change;
-  if (returns === undefined) return {};
+  if (!hasOperation(change, "return")) return {};
   const isDue = (name: string): boolean => !isNodeRestored(name, world, change);
-  const empty = mapValues(returns, ({ address, anew }, name) => {
+  const empty = mapValues(returningHosts(change), ({ address, anew }, name) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     if (facts === undefined) return undefined;
     const isHalfFilled = anew === true && isDue(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
     return isEmptyMachine(facts) || isHalfFilled ? { host: session.host(name, address), facts } : undefined;
   });
   const out = filterKeys(
-    returns,
+    returningHosts(change),
     (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
   );
   const { probes } = session.driver;
@@ -52,11 +52,11 @@ export async function lookForReturn(session: LookAccess, world: World, change: C
 }
 
 async function lookAtKeptTexts(session: LookAccess, world: World, change: Change): Promise<ReturnFacts["kept"]> {
-  const { settings, stays, returns = {} } = change;
-  const words = Object.keys(returns)
+  const { settings } = change;
+  const words = Object.keys(returningHosts(change))
     .map((name) => hostPatterns(name, identityOf(name, change).addresses).short)
     .join("|");
-  const hosts = { ...addressesOf(haproxiesIn(settings)), ...withRole(stays, "master", "etcd", "node") };
+  const hosts = { ...addressesOf(haproxiesIn(settings)), ...stayingAs(change, "master", "etcd", "node") };
   const kept: Record<string, ReturnFacts["kept"][string]> = {};
   await runConcurrently(Object.entries(hosts), askedAtOnce, async ([name, address]) => {
     const paths = editedPaths(name, world);

@@ -4,16 +4,17 @@ import { hasMember } from "../change/members.ts";
 import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../change/planner.ts";
 import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
-import type { Change, ReturningMaster, World } from "../change/world.ts";
+import type { Change, World } from "../change/world.ts";
 import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
 import { withCurrentEndpoints } from "../flannel-network/plan-in.ts";
 import { flannelSteps } from "../flannel-network/plan.ts";
 import { withCurrentClientUrls, withCurrentNoProxy } from "../master-config/plan-in.ts";
 import { returnedAnnotation } from "../openshift/cluster/node-marks.ts";
+import { withRejoining } from "../openshift/host/change-edits.ts";
+import { type ReturningMaster, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { stayingMasters } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { controllersPod, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
@@ -63,7 +64,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff("etcd.yaml");
   const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
   const join = needsJoin
-    ? planJoiningHosts(withoutLostMember(name, world, change), { ...asJoining(change), joins: [name] })
+    ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asJoining(change), [name]))
     : [];
   const lost = lostMemberSteps(name, world, change);
   // no data is set aside while etcd lists its member

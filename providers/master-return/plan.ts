@@ -5,6 +5,7 @@ import { planMembershipIn } from "../etcd-membership/plan-in.ts";
 import { planFlannelIn } from "../flannel-network/plan-in.ts";
 import { planPoolsIn } from "../load-balancer-pool/plan-in.ts";
 import { planMasterConfigIn } from "../master-config/plan-in.ts";
+import { hasOperation, returningHosts } from "../openshift/host/change-hosts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
 import { onLine, planOwnSteps } from "./plan-host.ts";
@@ -20,8 +21,10 @@ export const returnPlanners: readonly (readonly [line: string, planIn: Planner])
 ];
 
 export const planReturn: Planner = (world, change) => {
-  if (change.returns === undefined) return [];
-  const own = Object.entries(change.returns).flatMap(([name, master]) => planOwnSteps(name, master, world, change));
+  if (!hasOperation(change, "return")) return [];
+  const own = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
+    planOwnSteps(name, master, world, change),
+  );
   return [
     ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
     ...returnPlanners.flatMap(([line, planIn]) => onLine(line, planIn(world, change))),

@@ -9,6 +9,7 @@ import { mapValues } from "../collections.ts";
 import { etcdMembership } from "../etcd-membership/resource.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { loadBalancerPool } from "../load-balancer-pool/resource.ts";
+import { hasOperation } from "../openshift/host/change-hosts.ts";
 import { serviceEndpoints } from "../service-endpoints/resource.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
@@ -34,7 +35,7 @@ export const masterReturn = {
   },
   // the earlier resources wrote their outputs before the master was back
   facts: (world, change) => {
-    if (change.returns === undefined) return { afterwards: {} };
+    if (!hasOperation(change, "return")) return { afterwards: {} };
     const after = afterReturn(change);
     return {
       afterwards: {

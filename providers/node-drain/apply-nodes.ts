@@ -3,6 +3,7 @@ import { hostOfChange, ocAsAdmin, permitChange, type StepContext, waitForAnswer 
 import { leavingNodeNames, withLeavingNodes } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
 import { groupBy } from "../collections.ts";
+import { leavingHosts } from "../openshift/host/change-hosts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { firstOfList } from "../text/quote.ts";
@@ -78,7 +79,9 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
       return tried === from ? undefined : `${tried} were tried`;
     },
   );
-  const leaving = Object.keys(withLeavingNodes(context.change).leaves).map((node) => nodeNameOf(node, context.change));
+  const leaving = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
+    nodeNameOf(node, context.change),
+  );
   const to = Math.max(step.to, own(pods).filter(({ node }) => node !== "" && !leaving.includes(node)).length);
   if (to >= from) {
     context.say(`${name} is not scaled: each of its pods has found a host`);

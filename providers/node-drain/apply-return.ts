@@ -2,9 +2,11 @@
 import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
+import { withLeaving, withStaying } from "../openshift/host/change-edits.ts";
+import { stayingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { asMasters, stayingMasters } from "../openshift/host/roles.ts";
+import { asMasters } from "../openshift/host/roles.ts";
 import { moveManifestBack, waitForPort } from "../static-pods/apply.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -44,7 +46,7 @@ async function returnToBalancer(
 ): Promise<ReturnOutcome[]> {
   const { change, session } = context;
   const names = Object.keys(back.hosts);
-  const stays: Change = { ...change, stays: { ...change.stays, ...asMasters(back.hosts) }, leaves: {} };
+  const stays: Change = withLeaving(withStaying(change, { ...stayingHosts(change), ...asMasters(back.hosts) }), {});
   try {
     session.forget();
     const { world } = await session.look(stays);

@@ -3,9 +3,9 @@ import type { LookAccess } from "../change/look-access.ts";
 import { type Change, isBeyondDraining, type World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
+import { type KnownHosts, leavingAs, stayingAs } from "../openshift/host/change-hosts.ts";
 import { type Unknown, isReachable } from "../openshift/host/facts.ts";
-import { type KnownHosts, nodeNames } from "../openshift/host/identity.ts";
-import { withRole } from "../openshift/host/roles.ts";
+import { nodeNames } from "../openshift/host/identity.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type BudgetFacts, budgetFacts, budgetProbe, largestAnswer } from "./disruption-budgets.ts";
@@ -16,7 +16,7 @@ import { type StoredVolume, volumeFacts, volumeProbe } from "./stored-volumes.ts
 export async function askForBudgets(
   host: RemoteHost,
   nodes: readonly string[],
-  change: Pick<KnownHosts, "called">,
+  change: KnownHosts,
   jobs = false,
 ): Promise<BudgetFacts | Unknown> {
   try {
@@ -37,7 +37,7 @@ export async function askForBudgets(
 export async function lookAtBudgets(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const { cluster } = world;
   if (!isReachable(cluster)) return {};
-  const nodes = Object.keys(withRole(change.leaves, "node")).filter(
+  const nodes = Object.keys(leavingAs(change, "node")).filter(
     (name) =>
       (cluster.pods[name] ?? []).some((pod) => isEvictable(pod) || isFinished(pod)) &&
       !isBeyondDraining(name, world, change),
@@ -45,7 +45,7 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
   const jobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
   let budgets: BudgetFacts | Unknown = { unknown: "no master to ask" };
-  for (const [name, address] of Object.entries(withRole(change.stays, "master"))) {
+  for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
     budgets = await session.driver.probes.budgets(session.host(name, address), nodes, change, jobs);
     if (!("unknown" in budgets)) break;
   }
@@ -56,13 +56,13 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
 export async function lookAtVolumes(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const { cluster } = world;
   if (!isReachable(cluster)) return {};
-  const hosts = mapValues(withRole(change.leaves, "node"), (address, name) => {
+  const hosts = mapValues(leavingAs(change, "node"), (address, name) => {
     const node = cluster.nodes.find((candidate) => candidate.name === name);
     return node === undefined || isBeyondDraining(name, world, change)
       ? undefined
       : [address, node.address ?? address, ...namesOfNode(node)];
   });
-  const [through] = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
+  const [through] = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
   if (Object.keys(hosts).length === 0 || through === undefined) return {};
   return { volumes: await session.driver.probes.volumes(session.host(...through), hosts) };
 }

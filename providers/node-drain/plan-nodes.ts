@@ -5,9 +5,9 @@ import type { Step, Steps } from "../change/step.ts";
 import { type Change, isBeyondDraining, type World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
+import { leavingMasters, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
-import { leavingMasters, stayingMasters } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 import { Unanswered } from "../text/refusal.ts";
 import {

@@ -10,9 +10,10 @@ import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import { dropHostServers, hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
 import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts";
+import { leavingAs, leavingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
-import { addressesOf, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { addressesOf } from "../openshift/host/roles.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
@@ -69,7 +70,7 @@ function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change)
 function planMasterDrains(world: World, change: Change): Step[] {
   const cluster = answeredCluster(world);
   const through = stayingMasters(change)[0] ?? "";
-  const leaving = Object.keys(withRole(change.leaves, "node")).filter((name) => !isLeavingNode(name, change));
+  const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
   return leaving.flatMap((node, at): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
@@ -102,7 +103,7 @@ function planDrainStep(
 ): PlannedDrain {
   const { timeout, blocked } = change.settings.drain;
   const { commands, ...eviction } = evictionOf(node, pods, world, change);
-  const hosts = filterKeys(addressesOf(change.leaves), (name) => others.includes(name));
+  const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => others.includes(name));
   const back = blocked === "leave" ? undefined : { hosts, uncordon: cordons, knownLines: world.knownLines ?? {} };
   return {
     do: "drain",

@@ -3,9 +3,9 @@ import { isLeavingNode } from "../change/nodes.ts";
 import { answeredCluster, leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
+import { leavingAs, stayingMasters, staysAs } from "../openshift/host/change-hosts.ts";
 import type { ServiceFacts } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
-import { hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
 import { sh } from "../text/quote.ts";
 
 declare module "../change/step.ts" {
@@ -18,14 +18,14 @@ declare module "../change/step.ts" {
 
 /** The node service first, so that nothing registers the Node again; then the Node. */
 export const planNodeRemoval: Planner = (world, change) =>
-  Object.keys(withRole(change.leaves, "node")).flatMap((node): Step[] => {
+  Object.keys(leavingAs(change, "node")).flatMap((node): Step[] => {
     const facts = leavingMasterFacts(world, change, node);
     const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);
     const isPlain = isLeavingNode(node, change);
     // only its Node shows that the machine still works for this cluster
     if (isPlain && !there) return [];
     // stopping flanneld stops docker, in which a member of etcd may run
-    const flannel = isPlain && !hasRole(change.stays, node, "etcd") ? facts?.flanneld : undefined;
+    const flannel = isPlain && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
     const name = nodeNameOf(node, change);
     const host = stayingMasters(change)[0] ?? "";

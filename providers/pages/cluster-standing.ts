@@ -3,24 +3,35 @@ import { observedMembers, stayingEtcd } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  hasOperation,
+  isLeaving,
+  leavesAs,
+  rejoiningMasters,
+  returningHosts,
+  stayingMasters,
+} from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { allWithRole, hasRole, stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
-  if (change.leavingNodes === undefined) return controlPlaneAfter(world, change, leaving);
+  if (!hasOperation(change, "nodeRemoval")) return controlPlaneAfter(world, change, leaving);
   const { nodes, retired } = nodesInChange(world, change);
   const isAsBefore =
-    [leaving, change.joins ?? [], change.adopts ?? [], Object.keys(change.returns ?? {})].flat().length === 0;
+    [leaving, rejoiningMasters(change), adoptedMasters(change), Object.keys(returningHosts(change))].flat().length ===
+    0;
   const masters = isAsBefore ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
   return `nodes ${retired > 0 ? `${nodes} → ` : ""}${nodes - retired} · ${masters}`;
 }
 
 /** How many Nodes the cluster has besides those of its masters, and how many of them this change retires. */
 export function nodesInChange(world: World, change: Change): { nodes: number; retired: number } {
-  const masters = { ...allWithRole(change, "master"), ...change.returns };
+  const masters = { ...allWithRole(change, "master"), ...returningHosts(change) };
   const nodes = (ifReachable(world.cluster)?.nodes ?? []).filter(
     ({ name, master }) => master !== true && !Object.hasOwn(masters, name),
   );
@@ -28,17 +39,16 @@ export function nodesInChange(world: World, change: Change): { nodes: number; re
 }
 
 function controlPlaneAfter(world: World, change: Change, leaving: readonly string[]): string {
-  const { returns = {} } = change;
-  const joins = [...(change.joins ?? []), ...Object.keys(withRole(returns, "etcd"))];
-  const back = Object.keys(returns).length;
+  const joins = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
+  const back = Object.keys(returningHosts(change)).length;
   if (leaving.length + joins.length + back === 0) return standingNow(world, change);
   const stay = stayingMasters(change).length;
   const etcd = etcdNow(world, change);
-  const go = leaving.filter((name) => hasRole(change.leaves, name, "master")).length;
+  const go = leaving.filter((name) => leavesAs(name, change, "master")).length;
   const masters = go + back === 0 ? `masters ${stay}, as before` : `masters ${stay + go} → ${stay + back}`;
   if (etcd === undefined) return masters;
   const after = [
-    ...etcd.filter(({ name }) => !(name in change.leaves) && !joins.includes(name)),
+    ...etcd.filter(({ name }) => !isLeaving(name, change) && !joins.includes(name)),
     ...joins.map(() => ({ started: true, healthy: true, learner: false })),
   ];
   // only healthy members count: a dead one has failed already

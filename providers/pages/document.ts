@@ -2,8 +2,17 @@
 import { z } from "zod";
 import { leavingNodeNames } from "../change/nodes.ts";
 import { diffInStep, editsOfStep } from "../change/show.ts";
-import { returningMasters } from "../openshift/host/identity.ts";
-import { leavingAs, leavingMembers, withRole } from "../openshift/host/roles.ts";
+import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
+import {
+  hasOperation,
+  leavingHosts,
+  leavingMembers,
+  rejoiningMasters,
+  returningHosts,
+  returningMasters,
+  stayingAs,
+} from "../openshift/host/change-hosts.ts";
+import { withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { etcdNow } from "./cluster-standing.ts";
@@ -118,15 +127,15 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
 
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
   const members = etcdNow(world, change) ?? [];
-  const leaving = leavingNow(leavingAs(change, "master"), before);
+  const leaving = leavingNow(onlyLeavingAs(change, "master"), before);
   const [membersLeave, membersJoin] = [
     leavingMembers(change),
-    [...(change.joins ?? []), ...Object.keys(withRole(change.returns ?? {}, "etcd"))],
+    [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))],
   ];
   const masters = {
-    ...withRole(change.stays, "master"),
+    ...stayingAs(change, "master"),
     ...returningMasters(change),
-    ...Object.fromEntries(leaving.map((name) => [name, change.leaves[name]?.address ?? ""])),
+    ...Object.fromEntries(leaving.map((name) => [name, leavingHosts(change)[name]?.address ?? ""])),
   };
   return {
     balancers: Object.keys(change.settings.loadBalancers),
@@ -138,7 +147,7 @@ function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"]
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
     ...(membersLeave.length > 0 && { membersLeave }),
     ...(membersJoin.length > 0 && { membersJoin }),
-    ...(change.leavingNodes && { nodesLeave: leavingNodeNames(change) }),
-    ...(change.returns && { mastersReturn: Object.keys(change.returns) }),
+    ...(hasOperation(change, "nodeRemoval") && { nodesLeave: leavingNodeNames(change) }),
+    ...(hasOperation(change, "return") && { mastersReturn: Object.keys(returningHosts(change)) }),
   };
 }

@@ -6,9 +6,23 @@ import { scheduleOf } from "../change/schedule.ts";
 import type { Step } from "../change/step.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { groupBy, sumOf } from "../collections.ts";
+import {
+  adoptedMasters,
+  hasOperation,
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  leavingMembers,
+  leavingNodes,
+  rejoiningMasters,
+  retiringHosts,
+  returningHosts,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
-import { hasRole, leavingMasters, leavingMembers, retiringHosts, stayingMasters } from "../openshift/host/roles.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { nodesInChange, standingAfter } from "./cluster-standing.ts";
 import { countedNoun, shortNames } from "./layout.ts";
@@ -85,7 +99,7 @@ export function outlineOf(plan: Plan): Outline {
     restoreFrom: last < 0 ? undefined : last + 1,
     goingBack: howToGoBack(plan, leaving),
     accepted:
-      leaving.length === 0 && (change.joins ?? change.returns ?? change.leavingNodes) === undefined
+      leaving.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
         ? []
         : change.settings.acknowledge,
   };
@@ -102,14 +116,15 @@ function nodeWarnings({ world, change }: Plan): string[] {
 
 function howToGoBack({ world, change }: Plan, leaving: readonly string[]): string {
   const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
-  if (Object.values(change.returns ?? {}).some(({ anew }) => anew)) return "given up by deleting its line";
-  if (change.returns !== undefined) return `undone by deleting ${lines(Object.keys(change.returns).length)} again`;
-  if (change.leavingNodes !== undefined) return "a deleted Node comes back only by a scale-up";
+  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "given up by deleting its line";
+  if (hasOperation(change, "return"))
+    return `undone by deleting ${lines(Object.keys(returningHosts(change)).length)} again`;
+  if (hasOperation(change, "nodeRemoval")) return "a deleted Node comes back only by a scale-up";
   if (leaving.length === 0) return "";
-  const masters = leaving.filter((name) => hasRole(change.leaves, name, "master"));
+  const masters = leaving.filter((name) => leavesAs(name, change, "master"));
   if (masters.some((name) => isAcceptedGone(name, world, change))) return "going back takes that machine, or a new one";
   if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
-  const isByKey = leaving.every((name) => hasRole(change.stays, name, "master"));
+  const isByKey = leaving.every((name) => staysAs(name, change, "master"));
   return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
 }
 
@@ -121,7 +136,7 @@ export const leavingNow = (change: Change, before: HostAddresses | undefined): s
 
 /** The masters that this change adds to a stack that has some. */
 export const adoptedNow = (change: Change, before: HostAddresses | undefined): string[] =>
-  stayingMasters(change).filter((name) => change.adopts?.includes(name) === true || (before && !(name in before)));
+  stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
 
 /** A warning for each master that is gone: on its disk it is still a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
@@ -148,7 +163,8 @@ export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "bef
 }
 
 function headline({ change, before }: Plan, leaving: readonly string[]): string {
-  const named = (name: string): string => `${name} (${(change.leaves[name] ?? change.stays[name])?.address ?? ""})`;
+  const named = (name: string): string =>
+    `${name} (${(leavingHosts(change)[name] ?? stayingHosts(change)[name])?.address ?? ""})`;
   const retiring = leaving.filter((name) => retiringHosts(change).includes(name));
   const asWhat = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
   const out = leaving.filter((name) => !retiring.includes(name));
@@ -158,8 +174,8 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
     ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
     ...nodesHeadline(change),
     ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
-    ...(change.joins ?? []).map((name) => `Join ${named(name)} to etcd again`),
-    ...Object.entries(change.returns ?? {}).map(
+    ...rejoiningMasters(change).map((name) => `Join ${named(name)} to etcd again`),
+    ...Object.entries(returningHosts(change)).map(
       ([name, { address, left, wasOut, anew }]) =>
         `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${retiredWhen(left)}`}`,
     ),
@@ -182,7 +198,7 @@ function nodesHeadline(change: Change): string[] {
   const [only] = names;
   if (only === undefined) return [];
   if (names.length === 1) {
-    const address = change.leavingNodes?.[only]?.address ?? "";
+    const address = leavingNodes(change)[only]?.address ?? "";
     return [`Retire the node ${only} (${address})${isRenamed(only) ? `, which is the ${nodeOf(only)}` : ""}`];
   }
   const short = hostsInBrief(names, change).split(", ");
@@ -247,13 +263,16 @@ const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (ste
   });
 
 /** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
-export const hostsInBrief = (
-  names: readonly string[],
-  { stays, leaves, returns, leavingNodes, settings }: Change,
-): string =>
+export const hostsInBrief = (names: readonly string[], change: Change): string =>
   shortNames(
     [...new Set(names)],
-    Object.keys({ ...stays, ...leaves, ...returns, ...leavingNodes, ...settings.loadBalancers }),
+    Object.keys({
+      ...stayingHosts(change),
+      ...leavingHosts(change),
+      ...returningHosts(change),
+      ...leavingNodes(change),
+      ...change.settings.loadBalancers,
+    }),
   ).join(", ");
 
 export function stepHostsInBrief(steps: readonly Step[], change: Change): string {

@@ -1,4 +1,5 @@
 /** The whole change on one screen: what a preview shows last, right above the engine's question. */
+import { hasOperation } from "../openshift/host/change-hosts.ts";
 import { formatDuration } from "../text/duration.ts";
 import { pageColumns, firstLines, labelledItems, wrapText } from "./layout.ts";
 import { type Plan, neverAgain, outlineOf } from "./outline.ts";
@@ -40,7 +41,9 @@ export function planPage(plan: Plan, footer?: string): string {
     ...hanging(title),
     ...warnings.flatMap((warning) => ["", ...hanging(`Warning: ${warning}`)]),
     "",
-    ...(plan.change.leavingNodes ? wrapText(standing, pageColumns - 4) : [standing]).map((line) => `    ${line}`),
+    ...(hasOperation(plan.change, "nodeRemoval") ? wrapText(standing, pageColumns - 4) : [standing]).map(
+      (line) => `    ${line}`,
+    ),
     `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];

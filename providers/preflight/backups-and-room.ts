@@ -1,8 +1,8 @@
 /** The backups need room on the hosts and on this machine, a usable key if they are encrypted, and namespaces if they are booted. */
 import type { PreflightCheck } from "../change/judgement.ts";
 import { sumOf } from "../collections.ts";
+import { allWithRole } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { allWithRole } from "../openshift/host/roles.ts";
 import { Refusal } from "../text/refusal.ts";
 
 const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;

@@ -2,8 +2,9 @@
 import { hasMember, observedMembers, stayingEtcd } from "../change/members.ts";
 import { type Change, type World, memberDownRisk } from "../change/world.ts";
 import { type ObservedMember, decideRemovals } from "../openshift/etcd/quorum.ts";
+import { stayingAs, stayingHosts, staysAs } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { hasRole, isEtcdApart, withRole } from "../openshift/host/roles.ts";
+import { isEtcdApart } from "../openshift/host/roles.ts";
 import { missingRisks, unlessRefused } from "../text/refusal.ts";
 
 /** By declared name. */
@@ -19,9 +20,9 @@ export function brokenHosts(world: World, change: Change): BrokenHosts {
   const among = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
     new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
   return {
-    silent: among(withRole(change.stays, "master", "etcd"), (facts) => !isReachable(facts)),
-    etcd: among(withRole(change.stays, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
-    api: among(withRole(change.stays, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
+    silent: among(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
+    etcd: among(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
+    api: among(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
   };
 }
 
@@ -43,7 +44,7 @@ export function orRetireInstead(world: World, change: Change, before: HostAddres
   const some = [...broken.etcd];
   const view = stayingEtcd(world, change);
   const members = view && unlessRefused(() => observedMembers(world, change, view.etcd));
-  if (members === undefined || isEtcdApart(change.stays) || some.some((name) => before?.[name] === undefined))
+  if (members === undefined || isEtcdApart(stayingHosts(change)) || some.some((name) => before?.[name] === undefined))
     return "";
   const reasonsWith = (acknowledge: readonly string[]) =>
     decideRemovals({ members, leaving: some, acknowledge }).reasons;
@@ -57,7 +58,7 @@ export function orRetireInstead(world: World, change: Change, before: HostAddres
 /** Follows a sentence that says "repair it": how to go on without a host's member. Empty where etcd has none of it. */
 export function orWithoutMember(name: string, world: World, change: Change): { text: string; risks: string[] } {
   if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
-  const out = hasRole(change.stays, name, "master")
+  const out = staysAs(name, change, "master")
     ? "`etcd: false` in its line takes the member alone out"
     : `deleting its line retires it${isReachable(world.hosts[name]) ? "" : `, which asks for \`host-gone:${name}\``}`;
   const risk = memberDownRisk(name);

@@ -12,8 +12,8 @@ import { refuseDistrusted, refuseHandOver } from "../certificate-authority/objec
 import { type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
+import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hasRole } from "../openshift/host/roles.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
 import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
 
@@ -38,10 +38,10 @@ export const checkAuthorities: PreflightCheck = (world, whole) => {
 function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: Custody): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
   // the first of [etcd] has it, and is to come back
-  if (name === "etcd" && change.down?.includes(order[0] ?? "") === true) return [];
+  if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
   const { what } = authorityDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
-  return Object.keys(change.leaves)
+  return leavingHostNames(change)
     .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
     .map((host) => {
       const encrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
@@ -51,7 +51,7 @@ function refuseLostAuthority(world: World, change: Change, { name, held, holder,
         : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${authorityLost}\``;
       return new Refusal(
         isLocked ? "archive-encrypted" : "authority-lost",
-        `${host} cannot be asked and no ${hasRole(change.leaves, host, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
+        `${host} cannot be asked and no ${leavesAs(host, change, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
         { about: `${host} ${name}`, risks: isLocked ? [] : [authorityLost] },
       );
     });
@@ -68,13 +68,13 @@ function authorityCustodyNotes(world: World, change: Change, custody: Custody): 
   const { what, group } = authorityDetails[name];
   const nobody = nobodyLeaves(change);
   const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
-  const unanswered = Object.keys(change.leaves).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const unanswered = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
   const isLost =
     name === "etcd" && holder === undefined && custody.held.length === 0 && !nobody && isLossAccepted(change);
   const notes = isLost ? [newAuthorityNote] : [];
   if (nobody) notes.push(...doubledAuthorities(custody), ...refusalTexts(refuseDistrusted(world, change, custody)));
   if (holder === undefined) return notes;
-  if (holder.host in staying && !(first in change.leaves) && holder.host !== firstStaying)
+  if (holder.host in staying && !isLeaving(first, change) && holder.host !== firstStaying)
     notes.push(
       `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
     );

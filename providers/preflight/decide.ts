@@ -14,6 +14,8 @@ import {
   withLines,
   withOperations,
 } from "../ledger/ledger.ts";
+import { withHostNames } from "../openshift/host/change-edits.ts";
+import { hostNamesOf, membersDown } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { sha256Hex } from "../text/sha256.ts";
@@ -44,8 +46,9 @@ export interface DecisionContext {
 }
 
 /** Flannel's files on nodes are edited when the nodes answer again, and etcd.conf when a member is back. */
-const hasSilentHostsIn = (world: World, { down }: Change): boolean =>
-  down !== undefined || (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
+const hasSilentHostsIn = (world: World, change: Change): boolean =>
+  membersDown(change).length > 0 ||
+  (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
 
 export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionContext): Decision {
   const { world, survey } = facts;
@@ -53,11 +56,10 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const newId = (role: OperationRole, name: string): string =>
     `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
   const known = resumeInherited(withRecordedEnds(stored, world, survey), facts, newId);
+  const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
   /** The declared hosts, of which these masters come back. */
-  const declared = (returning: Ledger): Change => {
-    const change = changeOf(returning, settings);
-    return withSeenNames(world, { ...change, called: { ...fieldOf(known, "names"), ...survey.called } } as Change);
-  };
+  const declared = (returning: Ledger): Change =>
+    withSeenNames(world, withHostNames(changeOf(returning, settings), names));
   const surveyed: Situation = {
     ledger: known,
     world,

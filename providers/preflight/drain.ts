@@ -15,8 +15,8 @@ import { nodesToDrain } from "../node-drain/plan-nodes.ts";
 import { nodeStanding, nodeStandingInWords } from "../node-drain/plan.ts";
 import { type StoredVolume, isStoragePod } from "../node-drain/stored-volumes.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
+import { leavesAs, leavingAs, leavingHostNames } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
@@ -25,7 +25,7 @@ import { Refusal, refusalTexts } from "../text/refusal.ts";
 export const checkDrains: PreflightCheck = (world, change) => {
   // a blocked node does not hold up the drains of the others
   const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
-  const judgements = Object.keys(withRole(change.leaves, "node")).flatMap((name): Judgement[] => {
+  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): Judgement[] => {
     // a host that should answer and does not is refused already
     if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [];
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
@@ -157,12 +157,11 @@ function leftByEarlierRun(name: string, world: World, change: Change): string {
 
 /** Only a running node service ends static pods and reports evictions: without it the run would stop half-way. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
-  refusals: Object.keys(change.leaves).flatMap((name) => {
+  refusals: leavingHostNames(change).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
     const hasPods =
-      hasRole(change.leaves, name, "master") ||
-      (hasRole(change.leaves, name, "etcd") && facts.pods.includes("etcd.yaml"));
+      leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes("etcd.yaml"));
     if (facts.listeners.length === 0 || !hasPods) return [];
     return new Refusal(
       "node-service-stopped",
@@ -178,7 +177,7 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
 export const checkStoredVolumes: PreflightCheck = (world, change) => {
   const { cluster, volumes = [] } = world;
   if (!isReachable(cluster)) return {};
-  const judgements = Object.keys(withRole(change.leaves, "node")).flatMap((name): Partial<Judgement>[] => {
+  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): Partial<Judgement>[] => {
     if (!cluster.nodes.some((node) => node.name === name) || isBeyondDraining(name, world, change)) return [];
     const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
     if ("unknown" in volumes) {

@@ -6,9 +6,20 @@ import { type Identity, type Ledger, fieldOf, identitySchema, isReturn, isUnfini
 import { acknowledgedMachines } from "../ledger/requests.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import {
+  allWithRole,
+  leavesAs,
+  leavingHosts,
+  rejoiningMasters,
+  removedMembers,
+  retiredMasters,
+  returningHosts,
+  returningMasters,
+  stayingAs,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { hostsOfMembers, returningMasters } from "../openshift/host/identity.ts";
-import { allWithRole, hasRole, withRole } from "../openshift/host/roles.ts";
+import { hostsOfMembers } from "../openshift/host/identity.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /** The risks that accept a host whose machine or member has changed. */
@@ -46,13 +57,18 @@ export const forgottenBalancerRisk = (name: string): string => `balancer-forgott
 
 /** Load balancers of earlier runs that are no longer declared; a renamed one is known by its machine id. */
 export function undeclaredBalancers(world: World, change: Change, known: RememberedHosts): string[] {
-  const { stays, leaves, retired = {}, membersOut = {}, returns = {}, settings } = change;
+  const { settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
   return Object.keys(known).filter(
     (name) =>
-      ![withRole(stays, "master"), leaves, retired, membersOut, returns, settings.loadBalancers].some(
-        (hosts) => name in hosts,
-      ) &&
+      ![
+        stayingAs(change, "master"),
+        leavingHosts(change),
+        retiredMasters(change),
+        removedMembers(change),
+        returningHosts(change),
+        settings.loadBalancers,
+      ].some((hosts) => name in hosts) &&
       // a master had a member
       known[name]?.member === undefined &&
       !machines.has(known[name]?.machine),
@@ -110,14 +126,14 @@ export function identitiesToKeep(
   const names = Object.keys({ ...known, ...current }).filter((name) => !gone.includes(name));
   const kept = names.map((name): [string, Identity] => {
     // the member and the Node of an arriving host may still be replaced, and are bound after the operation
-    const isArriving = name in (change.returns ?? {}) || change.joins?.includes(name) === true;
+    const isArriving = name in returningHosts(change) || rejoiningMasters(change).includes(name);
     const is = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
     const was = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
     const keptId = (what: IdentityKind) =>
       was[what] === undefined || isChangeAccepted(change, { what, name, is: is[what] }, acknowledged)
         ? (is[what] ?? was[what])
         : was[what];
-    const isRetired = hasRole(change.leaves, name, "master");
+    const isRetired = leavesAs(name, change, "master");
     const node = isRetired ? (was.node ?? is.node) : (is.node ?? was.node);
     return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node })];
   });
@@ -154,8 +170,8 @@ export const releaseIdentities = (
   });
 
 /** A master that the last `up` did not have: what is known under its name is of one that left. */
-export const isNewMaster = (name: string, { stays }: Change, before: HostAddresses | undefined): boolean =>
-  before !== undefined && hasRole(stays, name, "master") && !(name in before);
+export const isNewMaster = (name: string, change: Change, before: HostAddresses | undefined): boolean =>
+  before !== undefined && staysAs(name, change, "master") && !(name in before);
 
 /** What the cluster has of a host that may leave. */
 export interface ClusterTrace {
@@ -169,7 +185,7 @@ export interface ClusterTrace {
 export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
   const { cluster } = world;
   const list = stayingEtcd(world, change)?.etcd.members ?? [];
-  const address = canonicalAddress(change.leaves[name]?.address ?? name);
+  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
   return {
     members: membersFitting(name, change, list).map(({ id }) => id),
     node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,

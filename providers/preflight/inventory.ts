@@ -9,9 +9,16 @@ import { type PreflightCheck, refusalsFrom } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import {
+  allWithRole,
+  hasOperation,
+  leavingHostNames,
+  leavingMasters,
+  stayingMasters,
+  undeclaredLeaving,
+} from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
-import { allWithRole, leavingMasters, stayingMasters, undeclaredLeaving } from "../openshift/host/roles.ts";
 import { type InventoryFacts, inventoryPlace } from "../openshift/inventory/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../openshift/inventory/files.ts";
 import { templatedHosts } from "../openshift/inventory/model/host-names.ts";
@@ -62,7 +69,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       ...repeatedVariableNotes(texts.read()),
       ...unread,
       ...hidden,
-      ...((change.joins ?? change.returns) === undefined ? [] : notesOnReturn(world, change)),
+      ...(hasOperation(change, "rejoin", "return") ? notesOnReturn(world, change) : []),
     ].map(there),
     ...ofAnsible,
   ];
@@ -162,7 +169,7 @@ function wordFilter(text: string): (word: string) => boolean {
 function hiddenHostNotes(all: Inventories, world: World, change: Change, before: HostAddresses): string[] {
   const hidden = [
     ...leavingMasters(change).filter((name) => name in before),
-    ...Object.keys(change.leaves).filter((name) => leavesAsNode(name, change)),
+    ...leavingHostNames(change).filter((name) => leavesAsNode(name, change)),
   ].filter((name) => namesInInventory(all, identityOf(name, change)).size === 0);
   if (hidden.length === 0) return [];
   const note = (names: readonly string[], why: string): string =>

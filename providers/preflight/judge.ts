@@ -7,8 +7,9 @@ import { type Judgement, type PreflightCheck, joinJudgements } from "../change/j
 import { withLeavingNodes } from "../change/nodes.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { etcdHealth } from "../etcd-membership/health.ts";
+import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
+import { leavingHostNames, stayingAs } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
-import { leavingAs, withRole } from "../openshift/host/roles.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
@@ -70,7 +71,7 @@ export function judgeChange(
     ...unknown,
     ...refuseTakenFromDeclared(change),
     ...refuseMixedUpAddresses(world, change),
-    ...refuseWrongAddresses(world, leavingAs(change, "master"), before),
+    ...refuseWrongAddresses(world, onlyLeavingAs(change, "master"), before),
     ...refuseAmbiguousNodes(world, change),
     ...refuseEtcdElsewhere(world, change),
     ...refuseAskingInVain(world, change),
@@ -130,11 +131,11 @@ export function judgeChange(
 }
 
 /** A killed run may just have stopped etcd's leader. Until another is elected, any refusal may be due to that. */
-const isElectingLeader = ({ hosts }: World, { stays, leaves }: Change): boolean =>
-  Object.keys(leaves).some((name) => {
+const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
+  leavingHostNames(change).some((name) => {
     const facts = ifReachable(hosts[name]);
     return facts?.disabledPods.includes("etcd.yaml") === true || facts?.etcdService?.enabled === false;
-  }) && Object.keys(withRole(stays, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
+  }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
 
 /** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */
 function runCheck(name: string, check: () => Partial<Judgement>): Partial<Judgement> {

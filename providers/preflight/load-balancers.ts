@@ -16,9 +16,9 @@ import {
   isRowOf,
   servedAlone,
 } from "../openshift/haproxy/switch.ts";
+import { hasOperation, leavingMasters, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import type { HostIdentity } from "../openshift/host/identity.ts";
-import { leavingMasters, stayingMasters } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
@@ -35,9 +35,9 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
 };
 
 /** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */
-export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }) => {
-  const ports = new Set(stayingMasters({ stays }).flatMap((name) => ifReachable(hosts[name])?.apiPort ?? []));
-  const refusals = Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
+export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
+  const ports = new Set(stayingMasters(change).flatMap((name) => ifReachable(hosts[name])?.apiPort ?? []));
+  const refusals = Object.entries(change.settings.loadBalancers).flatMap(([name, entry]) => {
     const [port] = ports;
     if (entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)) return [];
     return new Refusal(
@@ -51,7 +51,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, { stays, settings }
 
 /** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
-  isAtRest(change) || change.returns !== undefined
+  isAtRest(change) || hasOperation(change, "return")
     ? []
     : Object.entries(change.settings.loadBalancers)
         .filter(([, entry]) => entry.kind === "command")
@@ -180,7 +180,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
   // the only master cannot leave its pools at all; the check of the quorum notes that
   if (
     isAtRest(change) ||
-    change.returns !== undefined ||
+    hasOperation(change, "return") ||
     stayingMasters(change).length === 1 ||
     change.settings.restart === "later"
   )

@@ -5,9 +5,16 @@ import type { PreflightCheck } from "../change/judgement.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
 import { mastersAwaitingRestart } from "../master-config/plan.ts";
 import { describeRemainingLeader, leaseHolders } from "../openshift/cluster/leases.ts";
+import {
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  removedMembers,
+  retiredMasters,
+  retiringHosts,
+} from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
-import { hasRole, leavingMasters, retiringHosts } from "../openshift/host/roles.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { escapeControls } from "../text/quote.ts";
 import { unlessRefused } from "../text/refusal.ts";
@@ -19,7 +26,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
     .map((name) => {
       const facts = world.hosts[name];
       const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
-      if (!hasRole(change.leaves, name, "master"))
+      if (!leavesAs(name, change, "master"))
         return `${name} is gone (${why}), as acknowledged, so this is skipped: the backup of its /etc/etcd, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
       const skipped = [
         "its backup",
@@ -78,7 +85,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const hosts = unlessRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
-  const gone = Object.keys({ ...change.retired, ...change.membersOut, ...change.leaves });
+  const gone = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });
   if (gone.length === 0) return {};
   const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
   return {

@@ -4,10 +4,10 @@ import { clusterPlans } from "../change/planner.ts";
 import { groupBy } from "../collections.ts";
 import { planFlannel } from "../flannel-network/plan.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { allWithRole, stayingAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { allWithRole, withRole } from "../openshift/host/roles.ts";
 import { etcdConfReader } from "../openshift/master/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { hostsInBrief } from "../pages/outline.ts";
@@ -51,8 +51,8 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
 /**
  * Notes in etcd.conf that lack their `#`, where a shell reads it. Their text is not shown, since it may hold a secret.
  */
-export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, { stays }) => {
-  const places = Object.keys(withRole(stays, "etcd")).flatMap((host) => {
+export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
+  const places = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const facts = ifReachable(hosts[host]);
     const notes = facts && etcdConfReader(facts) === "shell" ? unmarkedNotes(facts.files.etcdConf?.text ?? "") : [];
     return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, some]) => {

@@ -4,7 +4,8 @@ import { atRest, changeOf, withRetirements } from "../ledger/change.ts";
 import { type Ledger, isUnfinished, listOperations } from "../ledger/ledger.ts";
 import { addedMasters, begunRetirements, deletedMasters, deletedNodes, rejoinCandidates } from "../ledger/requests.ts";
 import type { Session } from "../lifecycle/session.ts";
-import { withoutEtcdRole } from "../openshift/host/roles.ts";
+import { withLogIns, withRejoining, withStaying } from "../openshift/host/change-edits.ts";
+import { logInsOf, stayingHosts } from "../openshift/host/change-hosts.ts";
 import type { DecisionFacts } from "./decide.ts";
 import { nodeIndexOf } from "./nodes/known-nodes.ts";
 
@@ -21,12 +22,12 @@ export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: 
 
   // the cluster is queried through the first master that answers, so those that may be out of it come last
   const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);
-  const declared = withoutEtcdRole(change.stays, joins);
+  const declared = stayingHosts(change);
   const stays = { ...filterKeys(declared, (name) => !doubtful.has(name)), ...declared };
   const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
-  const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...change.logIns };
+  const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...logInsOf(change) };
   const asks = isFirstRun ? (["undeclared"] as const) : doubtful.size > 0 ? (["allNodes"] as const) : [];
-  const wanted = { ...change, stays, logIns, ...(joins.length > 0 && { joins }) };
+  const wanted = withLogIns(withRejoining(withStaying(change, stays), joins), logIns);
   const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), asks);
 
   // without its Node, only the machine at a node's address can show whether the address is still that node's

@@ -3,6 +3,7 @@ import type { PreflightCheck } from "../change/judgement.ts";
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
+import { leavingHostNames } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { findingsInWords, unsearchedPlaces } from "../retirement-report/findings-in-words.ts";
 import { isLeftToPeople, leftoverFindings } from "../retirement-report/findings.ts";
@@ -44,7 +45,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || nobodyLeaves(change)) return {};
   const all = leftoverFindings(world, change);
   const missed = unsearchedPlaces(world);
-  const reports = Object.keys(change.leaves).map((leaving) =>
+  const reports = leavingHostNames(change).map((leaving) =>
     leavingHostInWords(
       leaving,
       all.filter((finding) => finding.leaving === leaving),

@@ -3,6 +3,7 @@ import { successorOf } from "../change/declared-hosts.ts";
 import { membersFitting, stayingEtcd } from "../change/members.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { isLeaving, leavingHosts } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { type MasterFacts, hasEtcdService } from "../openshift/master/facts.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -45,7 +46,7 @@ function ofMachine(
   ];
   const twin = others.find(
     ([other, facts]) =>
-      !(other in change.leaves) && "identity" in facts && (facts.identity as typeof identity).machineId === machine,
+      !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === machine,
   );
   return twin === undefined
     ? undefined
@@ -61,7 +62,7 @@ function ofCluster(name: string, { world, change }: DestructionFacts): string | 
   const [member] = membersFitting(name, change, view.etcd.members);
   if (member !== undefined) return `it is still the etcd member ${member.id}`;
   if (cluster.nodes.some((node) => node.name === name)) return "its Node is still there";
-  const address = canonicalAddress(change.leaves[name]?.address ?? name);
+  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
   const serves = cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address);
   return serves ? "its API is still among the addresses of the kubernetes service" : undefined;
 }

@@ -8,10 +8,19 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
+import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
+import {
+  isLeaving,
+  leavesAs,
+  leavingAs,
+  leavingHostNames,
+  leavingHosts,
+  stayingHosts,
+  staysAs,
+} from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
-import { hasRole, leavingAs, withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { apiUrls } from "./leftovers/api-url.ts";
 import type { ObjectMention } from "./leftovers/cluster.ts";
@@ -22,21 +31,23 @@ import { type AdviceFacts, adviceFor, isKubeconfig } from "./leftovers/places.ts
 import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "./leftovers/words.ts";
 
 /** It only leaves etcd, and is declared as something else or is a Node. */
-export const staysOtherwise = (name: string, { cluster }: World, { stays, leaves }: Change): boolean =>
-  !hasRole(leaves, name, "master", "node") &&
-  (name in stays || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
+export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
+  !leavesAs(name, change, "master", "node") &&
+  (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
 
 /** What is looked for, of each leaving host that is still visited. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
-  const { stays, leaves, settings } = change;
-  const others = Object.fromEntries(Object.keys({ ...stays, ...settings.loadBalancers }).map((name) => [name, ""]));
+  const { settings } = change;
+  const others = Object.fromEntries(
+    Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
+  );
   // a node that keeps its member of etcd is still named rightly
-  return Object.keys(withRole(leaves, "master", "etcd", "node"))
-    .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stays))
+  return Object.keys(leavingAs(change, "master", "etcd", "node"))
+    .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
     .map((name) => {
       if (staysOtherwise(name, world, change))
         return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
-      const alike = mapValues(leaves, (_host, other) => (other === name ? undefined : ""));
+      const alike = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
       return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
     });
 }
@@ -87,11 +98,11 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   const inCluster = isReachable(leftovers.cluster)
     ? leftovers.cluster.named.map((mention) => objectFinding(mention, plans))
     : [];
-  const masters = leavingAs(change, "master");
+  const masters = onlyLeavingAs(change, "master");
   return [
     // nobody loses the API by a host that only leaves etcd
     ...inFiles.map(({ asks, ...finding }) =>
-      asks && finding.leaving in masters.leaves ? { ...finding, asks } : finding,
+      asks && isLeaving(finding.leaving, masters) ? { ...finding, asks } : finding,
     ),
     ...apiNameFindings(leftovers, masters, words),
     ...inCluster,
@@ -105,9 +116,9 @@ const nodeServiceOf = ({ hosts }: World): string =>
   nodeServiceUnits[0];
 
 /** The program that depends on this kubeconfig; undefined if only people use it. */
-function askerOf(path: string, on: string, { stays }: Change): Asker | undefined {
+function askerOf(path: string, on: string, change: Change): Asker | undefined {
   if (path.startsWith("/etc/origin/node/")) return "kubelet";
-  if (!hasRole(stays, on, "master")) return undefined;
+  if (!staysAs(on, change, "master")) return undefined;
   if (path === masterPaths.adminKubeconfig) return "oc";
   return path === "/etc/origin/master/openshift-master.kubeconfig" ? "controllers" : undefined;
 }
@@ -132,7 +143,7 @@ function kubeconfigFindings(
 
 /** DNS names of the API that resolve to a leaving host, as they do in a cluster without a load balancer. */
 function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMap<string, HostPatterns>): Finding[] {
-  const leaving = Object.keys(change.leaves).map((name) => ({
+  const leaving = leavingHostNames(change).map((name) => ({
     name,
     own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
   }));

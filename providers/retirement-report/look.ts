@@ -4,8 +4,9 @@ import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import type { Probes, SearchedHost } from "../lifecycle/probes.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
+import { stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
-import { addressesOf, withRole } from "../openshift/host/roles.ts";
+import { addressesOf } from "../openshift/host/roles.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import { askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
@@ -28,7 +29,7 @@ export async function lookForLeftovers(session: LookAccess, world: World, change
   };
   // a node asks the control plane, and nothing of another node
   const isForNodes = looked.every(({ name }) => isLeavingNode(name, change));
-  const searched = isForNodes ? withRole(change.stays, "master", "etcd", "balancer") : addressesOf(change.stays);
+  const searched = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
   const answers = runConcurrently(Object.entries(searched), atOnce, async ([name, address]) => {
     const facts = hostFacts[name];
     // it has just been tried: another time-out would tell nothing new
@@ -73,7 +74,7 @@ async function askCluster(
   const silent = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // it has just been tried: each of many questions would wait for its own time-out
   if (silent !== undefined) return { unreachable: silent };
-  const through = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
+  const through = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
   let last: Leftovers["cluster"] = { unreachable: "no master to ask" };
   for (const [name, address] of through.slice(0, 2)) {
     last = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);

@@ -1,8 +1,8 @@
 /** Plans the report on each leaving host, and the destruction of its credentials if that is configured. */
 import type { Step } from "../change/step.ts";
 import type { Change, Planner } from "../change/world.ts";
+import { leavesAs, leavingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { type RetiredAs, destroyableCredentials } from "./credential-table.ts";
 import { destroyCommands } from "./destroy-script.ts";
 import { unsearchedPlaces } from "./findings-in-words.ts";
@@ -30,7 +30,7 @@ declare module "../change/step.ts" {
 /** Credentials are destroyed before the report, so that it lists what is left. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
-  return Object.keys(withRole(change.leaves, "master", "etcd", "node")).flatMap((host, at): Step[] => {
+  return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, at): Step[] => {
     const facts = world.hosts[host];
     const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
     const as = retiredAs(host, change);
@@ -57,10 +57,10 @@ export const planReport: Planner = (world, change) => {
   });
 };
 
-export function retiredAs(host: string, { stays, leaves }: Change): RetiredAs {
-  if (hasRole(leaves, host, "master")) return "master";
-  if (hasRole(leaves, host, "node")) return "node";
-  return hasRole(stays, host, "master") ? "staying master" : "etcd";
+export function retiredAs(host: string, change: Change): RetiredAs {
+  if (leavesAs(host, change, "master")) return "master";
+  if (leavesAs(host, change, "node")) return "node";
+  return staysAs(host, change, "master") ? "staying master" : "etcd";
 }
 
 function destruction(host: string, change: Change): Step {

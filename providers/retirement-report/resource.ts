@@ -10,7 +10,7 @@ import { filterKeys } from "../collections.ts";
 import { recordEnd } from "../ledger/apply-end.ts";
 import { planEnd } from "../ledger/ends.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { retiringHosts } from "../openshift/host/roles.ts";
+import { retiringHosts } from "../openshift/host/change-hosts.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { destroyCredentials } from "./apply-destroy-credentials.ts";
 import { reportRetirement } from "./apply.ts";

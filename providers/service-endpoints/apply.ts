@@ -3,7 +3,7 @@ import { type StepContext, hostOfChange, lookAtCluster, waitForAnswer } from "..
 import type { Step } from "../change/step.ts";
 import { ocExports } from "../openshift/cluster/oc-environment.ts";
 import { etcdShell } from "../openshift/etcd/shell.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { stayingAs, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { quote, sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 
@@ -25,7 +25,7 @@ export async function awaitEndpoints(context: StepContext, step: Step<"await-end
 export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
   const { address } = hostOfChange(context, name);
   const masters = stayingMasters(context.change).filter((other) => other !== name);
-  const members = Object.keys(withRole(context.change.stays, "etcd"));
+  const members = Object.keys(stayingAs(context.change, "etcd"));
   // etcd may run elsewhere than the APIs
   const both = masters.find((other) => members.includes(other));
   const through = both ?? masters[0];

@@ -1,7 +1,7 @@
 /** ServiceEndpoints: the addresses of the `kubernetes` service. */
 import { answeredCluster, nobodyLeaves } from "../change/planner.ts";
 import type { Planner } from "../change/world.ts";
-import { stayingMasters, withRole } from "../openshift/host/roles.ts";
+import { leavingAs, stayingAs, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { sh } from "../text/quote.ts";
 
 declare module "../change/step.ts" {
@@ -13,9 +13,9 @@ declare module "../change/step.ts" {
 /** The kubernetes service must name exactly the masters that stay; the APIs see to that, this waits. */
 export const planEndpoints: Planner = (world, change) => {
   if (nobodyLeaves(change)) return [];
-  const wanted = Object.values(withRole(change.stays, "master")).toSorted();
+  const wanted = Object.values(stayingAs(change, "master")).toSorted();
   const stale = answeredCluster(world).endpoints.addresses.filter((address) =>
-    Object.values(withRole(change.leaves, "master")).includes(address),
+    Object.values(leavingAs(change, "master")).includes(address),
   );
   if (stale.length === 0) return [];
   return [

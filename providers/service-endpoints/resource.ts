@@ -3,8 +3,8 @@
  * those of the masters that stay.
  */
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { awaitEndpoints } from "./apply.ts";
 import { planEndpoints } from "./plan.ts";
@@ -15,9 +15,9 @@ export const serviceEndpoints = {
   outputs: ["endpoints"],
   list: "masters",
   plan: planEndpoints,
-  brief: (_steps, _world, { stays }) => ({
+  brief: (_steps, _world, change) => ({
     what: "endpoints",
-    on: `the kubernetes service names ${countedNoun(Object.keys(withRole(stays, "master")).length, "master")}`,
+    on: `the kubernetes service names ${countedNoun(stayingMasters(change).length, "master")}`,
   }),
   removals: () => [{ from: "the cluster", plan: planEndpoints }],
   actions: { "await-endpoints": { apply: awaitEndpoints, changes: "cluster" } },

@@ -3,9 +3,9 @@ import { leavingMasterFacts } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { type Leases, describeRemainingLeader } from "../openshift/cluster/leases.ts";
+import { type KnownHosts, leavingHosts, leavingMasters } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { leavingMasters } from "../openshift/host/roles.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 
@@ -31,7 +31,7 @@ export function leaseNotHandedOver(
 }
 
 /** The leaving master that still leads the controllers, if any. */
-export const leavingLeader = (leases: Leases, change: Pick<Change, "leaves">): string | undefined =>
+export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
   leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
 export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
@@ -47,7 +47,7 @@ export const planStaticPods: Planner = (world, change) =>
   answeringLeavers(world, change).flatMap(({ host, facts }) =>
     disableManifestSteps(facts, host, "apiserver.yaml", facts.apiPort, false).map((step) => ({
       ...step,
-      commands: [withdrawCommands(change.leaves[host]?.address ?? host), ...(step.commands ?? [])],
+      commands: [withdrawCommands(leavingHosts(change)[host]?.address ?? host), ...(step.commands ?? [])],
     })),
   );
 

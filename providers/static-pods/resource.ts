@@ -4,8 +4,8 @@
  */
 import { mapValues } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import { stayingAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { withRole } from "../openshift/host/roles.ts";
 import { stepHostsInBrief } from "../pages/outline.ts";
 import { stopStaticPod } from "./apply.ts";
 import { leaseNotHandedOver, planStaticPods } from "./plan.ts";
@@ -30,7 +30,7 @@ export const staticPods = {
     },
   },
   facts: (world, change) => ({
-    manifests: mapValues(withRole(change.stays, "master"), (_address, name) =>
+    manifests: mapValues(stayingAs(change, "master"), (_address, name) =>
       (ifReachable(world.hosts[name])?.pods ?? []).filter((file) => file.endsWith(".yaml")),
     ),
   }),

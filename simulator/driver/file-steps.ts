@@ -4,6 +4,7 @@ import type { ClusterProof } from "../../providers/cluster-proof/plan.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { filterKeys } from "../../providers/collections.ts";
 import { type BackupRecord, setOfBackup } from "../../providers/master-backup/apply.ts";
+import { returningHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { retirementRecord } from "../../providers/retirement-report/record.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
@@ -79,7 +80,7 @@ export const fileSteps: SimulatedSteps<
   },
   "restore-master": (scope, { host, archive }) => {
     const machine = scope.connect(host);
-    if (machine.id !== scope.context.change.returns?.[host]?.machine)
+    if (machine.id !== returningHosts(scope.context.change)[host]?.machine)
       throw new Refusal("return-other-machine", `${host} gets no files: its machine id is ${machine.id}`);
     restoreArchive(machine, archiveAt(scope, archive), scope.cluster.tick());
   },

@@ -9,7 +9,7 @@ import {
   serviceEdits,
   switchableLines,
 } from "../../providers/openshift/haproxy/switch.ts";
-import { stayingMasters } from "../../providers/openshift/host/roles.ts";
+import { stayingMasters } from "../../providers/openshift/host/change-hosts.ts";
 import { balancerFactsOf, serverStatsOf } from "../model/facts.ts";
 import { reloadHaproxy } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";

@@ -24,8 +24,9 @@ import { planInventory } from "../../providers/ansible-inventory/plan.ts";
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
+import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { leavingHosts, stayingAs, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { fileFromBytes } from "../../providers/openshift/host/facts.ts";
-import { withRole } from "../../providers/openshift/host/roles.ts";
 import {
   type InventoryFacts,
   inventoryFacts,
@@ -274,7 +275,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     `[masters]\n${Array.from({ length: count }, (_, n) => `master-${n}.example.com\n`).join("")}`;
   const plan = async () => planInventory({ ...world, inventory: await readableInventory() }, change);
   const notes = async (of = change) =>
-    judge({ ...world, inventory: await readableInventory() }, of, withRole(of.stays, "master")).notes.filter((note) =>
+    judge({ ...world, inventory: await readableInventory() }, of, stayingAs(of, "master")).notes.filter((note) =>
       /playbooks/.test(note),
     );
   async function carryOut(run = "101010-abcdef"): Promise<void> {
@@ -316,11 +317,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
       why,
       /playbooks read \S.*\/hosts\.bak too, .*, and would set master-3\.example\.com up again: rename it/,
     );
-    const { refusals } = judge(
-      { ...world, inventory: await readableInventory() },
-      change,
-      withRole(change.stays, "master"),
-    );
+    const { refusals } = judge({ ...world, inventory: await readableInventory() }, change, stayingAs(change, "master"));
     assert.equal(refusals.filter((message) => message.includes("hosts.bak")).length, 1);
     assert.match(
       (await notes()).join("\n"),
@@ -497,14 +494,14 @@ describe("ansible-inventory is asked what an edit does", () => {
     const no = { ...world, inventory, ansible: { difference: "m1 would leave the group masters" } };
     assert.throws(() => planInventory(no, change), /ansible-inventory does not agree with the edit: m1 would leave/);
     assert.equal(
-      judge(no, change, withRole(change.stays, "master")).refusals.filter((message) => /does not agree/.test(message))
+      judge(no, change, stayingAs(change, "master")).refusals.filter((message) => /does not agree/.test(message))
         .length,
       1,
     );
     const { refusals, notes } = judge(
       { ...no, ansible: { unanswered: "it is not there" } },
       change,
-      withRole(change.stays, "master"),
+      stayingAs(change, "master"),
     );
     assert.deepEqual(
       [refusals, notes.filter((message) => /ansible-inventory was not asked/.test(message)).length],
@@ -513,7 +510,7 @@ describe("ansible-inventory is asked what an edit does", () => {
   });
 
   describe("of a master that comes back", () => {
-    const stays = { ...change, stays: { ...change.stays, ...change.leaves }, leaves: {} };
+    const stays = withLeaving(withStaying(change, { ...stayingHosts(change), ...leavingHosts(change) }), {});
     const former = (path: string, text: string) =>
       fileFromBytes(`${path}.before-101010-abcdef.orig`, Buffer.from(text));
     const back = async (path: string, text: string, machine: ScriptRunner = thisMachine) => {

@@ -14,6 +14,14 @@ import type { StepContext } from "../../providers/change/apply-context.ts";
 import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import {
+  withHostNames,
+  withLeaving,
+  withRetired,
+  withRetiredNodes,
+  withStaying,
+} from "../../providers/openshift/host/change-edits.ts";
+import { leavingHosts, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { addressesOf, asNodes } from "../../providers/openshift/host/roles.ts";
 import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../providers/openshift/inventory/facts.ts";
 import { commitScript } from "../../providers/openshift/inventory/git.ts";
@@ -140,7 +148,7 @@ describe("an inventory in a git work tree", () => {
   it("two hosts that were retired by one run, killed before the commit, and of whom nothing is left: the next one commits", async () => {
     const { change: two } = removalPlanOf(4, [2, 3]);
     await applySteps((await planInTree(true, two)).slice(0, 1));
-    const later: Change = { ...two, leaves: {}, retired: addressesOf(two.leaves) };
+    const later: Change = withRetired(withLeaving(two, {}), addressesOf(leavingHosts(two)));
     const [commit, ...none] = await planInTree(true, later);
     assert.deepEqual([commit?.do, none], ["commit-inventory", []]);
     assert.deepEqual(await planInTree(false, later), []);
@@ -155,7 +163,7 @@ describe("an inventory in a git work tree", () => {
   it("one retired and not committed, then another: both are committed, unless somebody else wrote in between", async () => {
     await applySteps((await planInTree()).slice(0, 1));
     const { change: next } = removalPlanOf(3, [2]);
-    const second: Change = { ...next, retired: addressesOf({ ...next.leaves, ...change.leaves }) };
+    const second: Change = withRetired(next, addressesOf({ ...leavingHosts(next), ...leavingHosts(change) }));
     const steps = await planInTree(true, second);
     assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
     put("hosts", `${inventoryText(3)}# mine\n`);
@@ -168,13 +176,12 @@ describe("an inventory in a git work tree", () => {
 
   it("a node that an earlier run took out under its Node's name is committed, when nobody leaves any more", async () => {
     const nodesOut = { worker: { address: "192.0.2.9", node: "node-0.example.com" } };
-    const later: Change = { ...removalPlanOf(4, []).change, retired: {}, nodesOut };
+    const later: Change = withRetiredNodes(withRetired(removalPlanOf(4, []).change, {}), nodesOut);
     const leaves = asNodes(addressesOf(nodesOut));
-    const steps = await planInTree(true, {
-      ...later,
-      leaves,
-      called: { worker: { node: "node-0.example.com", others: [] } },
-    });
+    const steps = await planInTree(
+      true,
+      withHostNames(withLeaving(later, leaves), { worker: { node: "node-0.example.com", others: [] } }),
+    );
     assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
     await applySteps(steps.slice(0, 1));
     assert.deepEqual(await planInTree(true, later), steps.slice(1));
@@ -189,12 +196,17 @@ describe("an inventory in a git work tree", () => {
     put("hosts", `${inventoryText(4)}[etcd]\nboth\n`);
     const { change: rest } = removalPlanOf(4, []);
     const both = { address: "192.0.2.9", roles: ["etcd"] } as const;
-    await applySteps(await planInTree(true, { ...rest, stays: { ...rest.stays, both }, nodesOut: { both } }));
+    await applySteps(
+      await planInTree(true, withRetiredNodes(withStaying(rest, { ...stayingHosts(rest), both }), { both })),
+    );
     assert.match(message(), /hosts: take both out of every group but \[etcd\]/);
   });
 
   describe("a master that is put back", () => {
-    const stays: Change = { ...withCommitSetting(true), stays: { ...change.stays, ...change.leaves }, leaves: {} };
+    const stays: Change = withLeaving(
+      withStaying(withCommitSetting(true), { ...stayingHosts(change), ...leavingHosts(change) }),
+      {},
+    );
     const plans = async (wanted = stays) => ansibleInventory.plan(await lookAtWorkTree(wanted), wanted);
     const notes = async () => ansibleInventory.notes(await lookAtWorkTree(stays), stays);
     beforeEach(() => {

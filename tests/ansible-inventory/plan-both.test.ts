@@ -10,6 +10,8 @@ import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { filterKeys } from "../../providers/collections.ts";
 import type { AnsibleCheck } from "../../providers/lifecycle/probes.ts";
+import { withReturning, withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import type { Role } from "../../providers/openshift/host/roles.ts";
 import type { AnsibleAnswer } from "../../providers/openshift/inventory/ansible-check.ts";
 import type { InventoryFileFacts } from "../../providers/openshift/inventory/facts.ts";
@@ -142,11 +144,14 @@ describe("a node leaves while a master is missing", () => {
 });
 
 describe("[etcd] and a master that comes back", () => {
-  const returning = (...roles: readonly Role[]): Change => ({
-    ...atRest,
-    stays: filterKeys(atRest.stays, (name) => name !== m2),
-    returns: { [m2]: { address: masterAddress(2), roles, left: "1", wasOut: true, machine: "" } },
-  });
+  const returning = (...roles: readonly Role[]): Change =>
+    withReturning(
+      withStaying(
+        atRest,
+        filterKeys(stayingHosts(atRest), (name) => name !== m2),
+      ),
+      { [m2]: { address: masterAddress(2), roles, left: "1", wasOut: true, machine: "" } },
+    );
   const [withMember, withoutMember] = [returning("master", "etcd", "node"), returning("master", "node")];
   const masters = { ...atRest.settings.masters, [m2]: { address: masterAddress(2), etcd: false as const } };
   const declaredWithout: Change = { ...atRest, settings: { ...atRest.settings, masters } };

@@ -5,6 +5,7 @@ import { planInventoryReturn } from "../../providers/ansible-inventory/plan-retu
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { withLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import {
   fileFactsOf,
@@ -22,7 +23,7 @@ const without1 = `[masters]\n${m(0)}\n# the one in room 2\n${m(2)}\n[etcd]\n${m(
 const keptCopyOf = (text: string, name = "hosts") => fileFactsOf(`/srv/${name}.before-101010-abcdef.orig`, text);
 
 const { world, change: removing } = removalPlanOf(4, [3]);
-const change: Change = { ...removing, leaves: {} };
+const change: Change = withLeaving(removing, {});
 const seen = (text: string, former: readonly string[]): World => ({
   ...world,
   inventory: inventoryOfFile("/srv/hosts", text, { former: former.map((name) => keptCopyOf(name)) }),

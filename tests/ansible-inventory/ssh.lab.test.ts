@@ -27,6 +27,7 @@ import type { StepContext } from "../../providers/change/apply-context.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change } from "../../providers/change/world.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
+import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import {
   type InventoryFacts,
@@ -199,7 +200,7 @@ describe("a folder of inventories on another host", () => {
     const change = changeThere(removing);
     assert.deepEqual((await askAnsibleOn(host, await worldOf(change), change)).ansible, { agrees: true });
     await applyThere(await planThere(change), change, testRunName(1));
-    const stays: Change = { ...change, stays: asMasters(mastersOf(4)), leaves: {} };
+    const stays: Change = withLeaving(withStaying(change, asMasters(mastersOf(4))), {});
     assert.deepEqual((await askAnsibleOn(host, await worldOf(stays), stays)).ansible, {
       agrees: true,
       back: ["master-3.example.com"],
@@ -209,7 +210,7 @@ describe("a folder of inventories on another host", () => {
   it("a lost master comes back into every file, each byte of them, from the copies there", async () => {
     const change = changeThere(removing);
     await applyThere(await planThere(change), change, testRunName(1));
-    const stays: Change = { ...change, stays: asMasters(mastersOf(4)), leaves: {} };
+    const stays: Change = withLeaving(withStaying(change, asMasters(mastersOf(4))), {});
     const steps = await planThere(stays);
     assert.deepEqual(kindsAndHosts(steps), Array(3).fill(["edit-inventory", admin.name]));
     await applyThere(steps, stays, testRunName(2));

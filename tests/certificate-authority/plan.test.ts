@@ -6,6 +6,7 @@ import { authorityNotes, custodyOf, keeperOf } from "../../providers/certificate
 import { planAuthority } from "../../providers/certificate-authority/plan.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { withLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { signerFolders } from "../../providers/openshift/host/paths.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
 import { Refusal, Unanswered } from "../../providers/text/refusal.ts";
@@ -425,7 +426,7 @@ it("whoever holds what: the plan, carried out, leaves nothing to do and lowers n
       assert.deepEqual(stepsInBrief(done, change), []);
       for (const name of ["openshift", "etcd"] as const) {
         const before = custodyOf(state, change, name).holder;
-        const now = custodyOf(done, { ...change, leaves: {} }, name).holder;
+        const now = custodyOf(done, withLeaving(change, {}), name).holder;
         assert.equal(now?.serial, before?.serial);
       }
     }),

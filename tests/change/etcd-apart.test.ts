@@ -7,6 +7,7 @@ import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { planSnapshot } from "../../providers/etcd-snapshot/plan.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
+import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
 import { checkSettings, declaredHosts } from "../../providers/settings.ts";
@@ -35,12 +36,10 @@ function seen(places: EtcdHosts, leaving: readonly number[], acknowledge: readon
     ...(declared && { etcd: { hosts: etcdHostLines(places) } }),
   });
   const world = worldWithEtcdOn(places, leaving, declared);
-  const change: Change = {
-    stays: declaredHosts(settings, pick(true)),
-    leaves: asMasters(pick(false)),
-    settings,
-    removals: removalPlansFor(settings),
-  };
+  const change: Change = withLeaving(
+    withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings, pick(true))),
+    asMasters(pick(false)),
+  );
   return { world, change: withSeenNames(world, change) };
 }
 

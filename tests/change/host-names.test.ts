@@ -9,6 +9,8 @@ import type { Change, World } from "../../providers/change/world.ts";
 import { planDrain } from "../../providers/node-drain/plan.ts";
 import { clusterFacts } from "../../providers/openshift/cluster/facts.ts";
 import { type BalancerFacts, balancerFacts } from "../../providers/openshift/haproxy/facts.ts";
+import { withHostNames, withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { type HostNames, hostNamesOf, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { type ClusterHost, asMasters } from "../../providers/openshift/host/roles.ts";
 import { inventoryFiles } from "../../providers/openshift/inventory/facts.ts";
@@ -49,7 +51,7 @@ interface NamesOfHosts {
 }
 
 /** A healthy cluster of these names, as the hosts show themselves. */
-function seen(leaving: readonly number[], names: NamesOfHosts, called: Change["called"] = {}) {
+function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
   const { declared, node, hostname = master, line = master } = names;
   const { settings, removals } = removalPlanOf(count, []).change;
   const hosts = (some: readonly number[]): HostAddresses =>
@@ -70,13 +72,16 @@ function seen(leaving: readonly number[], names: NamesOfHosts, called: Change["c
   const groups = ["masters", "etcd", "nodes"].map((group) => `[${group}]\n${all.map((n) => `${line(n)}\n`).join("")}`);
   const raw = clusterFacts(probed({ ...parts, nodes: [nodes, 0] }));
   const pods = Object.fromEntries(leaving.map((n) => [declared(n), raw.pods[master(n)] ?? []]));
-  const change: Change = {
-    stays: asMasters(staying),
-    leaves: asMasters(hosts(leaving)),
-    settings: { ...settings, ...checkSettings(settingsWith(staying)) },
-    removals,
+  const change: Change = withHostNames(
+    withLeaving(
+      withStaying(
+        { hosts: {}, settings: { ...settings, ...checkSettings(settingsWith(staying)) }, removals },
+        asMasters(staying),
+      ),
+      asMasters(hosts(leaving)),
+    ),
     called,
-  };
+  );
   const state: World = {
     ...world,
     hosts: Object.fromEntries(masters) as World["hosts"],
@@ -121,7 +126,7 @@ for (const [shape, names] of Object.entries(namings))
       assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
     });
     it("4→3: nothing is refused, and nothing that OpenShift reads names the host afterwards", () => {
-      const { world, change, before } = seen([3], names, seen([], names).change.called);
+      const { world, change, before } = seen([3], names, hostNamesOf(seen([], names).change));
       assert.deepEqual(judge(world, change, before).refusals, []);
       const steps = [planDrain, ...change.removals.map(({ plan }) => plan)].flatMap((plan) => plan(world, change));
       const commands = steps.flatMap((step) => step.commands ?? []).join("\n");
@@ -164,19 +169,19 @@ it("two Nodes that a host may be: refused, with both; that which it was before i
     hostname: (n) => `master-${n}`,
   };
   const stale = "master-3.example.com";
-  const with2 = (called?: Change["called"]) => {
+  const with2 = (called?: Record<string, HostNames>) => {
     const { world, change, before } = seen([], names, called);
     assert.ok(isReachable(world.cluster));
     const raw = world.cluster.nodes.map(({ called: nodeName, ...node }) => ({ ...node, name: nodeName ?? node.name }));
     const old = { name: stale, unschedulable: false, ready: false, address: masterAddress(3) };
     const cluster = { ...world.cluster, nodes: [...raw, old] };
-    const known = withSeenNames({ ...world, cluster }, { ...change, called: called ?? {} });
+    const known = withSeenNames({ ...world, cluster }, withHostNames(change, called ?? {}));
     return judge({ ...world, cluster: withDeclaredNames(cluster, known) }, known, called && before).refusals;
   };
   assert.deepEqual(with2(), [
     `ocp-m3 may be any of 2 Nodes: master-3 (${masterAddress(3)}, Ready), ${stale} (${masterAddress(3)}, NotReady); \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
   ]);
-  assert.deepEqual(with2(seen([], names).change.called), []);
+  assert.deepEqual(with2(hostNamesOf(seen([], names).change)), []);
 });
 
 describe("APIs and load balancers on port 443, the controllers on 8444 as ever", () => {
@@ -244,12 +249,12 @@ it("the roles of each host are asked for a few times, however many Nodes there a
         return ["node"] as const;
       },
     });
-    const stays = { ...change.stays, ...Object.fromEntries(names.map((name) => [name, host()])) };
+    const stays = { ...stayingHosts(change), ...Object.fromEntries(names.map((name) => [name, host()])) };
     // none has a master's name, so all are looked through for each master
     const { cluster } = withCluster(world, {
       nodes: names.map((name) => ({ name, ready: true, unschedulable: false })),
     });
-    withSeenNames({ hosts: world.hosts, cluster }, { ...change, stays });
+    withSeenNames({ hosts: world.hosts, cluster }, withStaying(change, stays));
     return times / nodes;
   };
   assert.equal(asked(200), asked(20));

@@ -13,6 +13,8 @@ import { type ClusterFacts, clusterFacts } from "../../providers/openshift/clust
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
 import { serverEntries } from "../../providers/openshift/haproxy/edit.ts";
 import { type BalancerFacts, balancerFacts } from "../../providers/openshift/haproxy/facts.ts";
+import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { leavingHostNames } from "../../providers/openshift/host/change-hosts.ts";
 import {
   type FileFacts,
   type FileReplacement,
@@ -116,12 +118,10 @@ export function changeWithout(count: number, leaving: readonly number[], acknowl
     );
   const staying = pick(true);
   const settings: Settings = checkSettings(settingsWith(staying, acknowledge));
-  return {
-    stays: declaredHosts(settings),
-    leaves: asMasters(pick(false)),
-    settings,
-    removals: removalPlansFor(settings),
-  };
+  return withLeaving(
+    withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings)),
+    asMasters(pick(false)),
+  );
 }
 
 /** When the configuration was written, when the components were started, and what the hosts' clocks say now. */
@@ -497,7 +497,7 @@ export function removalPlanOf(
   acknowledge: readonly string[] = [],
 ): { world: World; change: Change } {
   const change = changeWithout(count, leaving, acknowledge);
-  return { world: healthyWorld(count, Object.keys(change.leaves)), change };
+  return { world: healthyWorld(count, leavingHostNames(change)), change };
 }
 
 type Patch<T> = Partial<T> | ((facts: T) => Partial<T>);

@@ -18,6 +18,7 @@ import { recordHtml } from "../../commands/documents/record-html.ts";
 import type { World } from "../../providers/change/world.ts";
 import { changedFiles } from "../../providers/lifecycle/approval.ts";
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
+import { leavingHostNames, leavingNodes } from "../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import { type PlanDocument, planDocument, planSchema } from "../../providers/pages/document.ts";
@@ -217,7 +218,7 @@ describe("the doctor", () => {
     const answerWith = (retireNodes: boolean) => {
       const settings = { ...checkSettings(settingsWith(mastersOf(4))), nodes: {}, retireNodes };
       const asked = retirementOf(master(3), settings);
-      assert.deepEqual([Object.keys(asked.leaves), asked.leavingNodes], [[master(3)], undefined]);
+      assert.deepEqual([leavingHostNames(asked), leavingNodes(asked)], [[master(3)], {}]);
       return answerFor(master(3), { ...healthyWorld(4), nodes: {} }, asked, () => 5);
     };
     assert.equal(answerWith(true).answer, "yes");

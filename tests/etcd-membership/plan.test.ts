@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
 import type { World } from "../../providers/change/world.ts";
 import { hasMoveLeader, planMembership } from "../../providers/etcd-membership/plan.ts";
+import { leavingHostNames } from "../../providers/openshift/host/change-hosts.ts";
 import {
   healthyWorld,
   master,
@@ -212,10 +213,7 @@ describe("steps before the survivors' files", () => {
   for (const { what, count, leaving, leader = 0, arrange = [], purge = false, steps } of cases)
     it(`${count}→${count - leaving.length}: ${what}`, () => {
       const { change } = removalPlanOf(count, leaving, all);
-      const world = arrange.reduce(
-        (seen, apply) => apply(seen),
-        healthyWorld(count, Object.keys(change.leaves), leader),
-      );
+      const world = arrange.reduce((seen, apply) => apply(seen), healthyWorld(count, leavingHostNames(change), leader));
       const settings = { ...change.settings, etcd: { hosts: {}, purge } };
       const planned = planMembership(world, { ...change, settings });
       const files = planned.filter((step) => step.do === "edit");
@@ -234,7 +232,7 @@ describe("what the titles say", () => {
   const title = (title: (world: World) => World, count = 4) => {
     const last = count - 1;
     const { change } = removalPlanOf(count, [last], all);
-    const [first, second] = planMembership(title(healthyWorld(count, Object.keys(change.leaves), last)), change);
+    const [first, second] = planMembership(title(healthyWorld(count, leavingHostNames(change), last)), change);
     return [first?.title ?? "", second?.title ?? ""];
   };
   it("3.2 leads: its pod is stopped, why, and until when", () =>

@@ -13,6 +13,7 @@ import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
+import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { nodeFacts } from "../../providers/openshift/master/facts.ts";
 import { checkSettings } from "../../providers/settings.ts";
@@ -122,12 +123,8 @@ class FlannelHosts {
     this.world = { ...this.world, nodes: { ...this.world.nodes, [name]: { ...facts, flanneld } } };
   }
   #write(name: string): void {
-    const change = {
-      stays: asMasters(three),
-      leaves: asMasters({ [m3]: four[m3] ?? "" }),
-      settings: this.settings,
-      removals: [],
-    };
+    const declared = withStaying({ hosts: {}, settings: this.settings, removals: [] }, asMasters(three));
+    const change = withLeaving(declared, asMasters({ [m3]: four[m3] ?? "" }));
     const edit = planFlannel(this.world, change).find((step) => step.do === "edit" && step.host === name);
     this.world = worldAfter(this.world, edit ?? assert.fail(`${name} has nothing to edit`));
   }

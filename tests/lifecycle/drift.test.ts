@@ -4,6 +4,7 @@ import { it } from "node:test";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
 import { driftOfStep } from "../../providers/change/show.ts";
 import { masterConfig } from "../../providers/master-config/resource.ts";
+import { withRetired } from "../../providers/openshift/host/change-edits.ts";
 import { fileFromBytes } from "../../providers/openshift/host/facts.ts";
 import {
   changeWithout,
@@ -21,7 +22,7 @@ const world = healthyWorld(4);
 it("after a retirement, an API that started before its configuration was written", () => {
   const old = withMaster(world, master(1), { configChanged: probedAt + 60 });
   const messages = masterConfig
-    .plan(old, { ...change, retired: { "master-9.example.com": "192.168.55.99" } })
+    .plan(old, withRetired(change, { "master-9.example.com": "192.168.55.99" }))
     .map(driftOfStep);
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(

@@ -10,7 +10,8 @@ import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-de
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
 import { loadBalancerPool } from "../../providers/load-balancer-pool/resource.ts";
-import { addressesOf, withRole } from "../../providers/openshift/host/roles.ts";
+import { leavingHosts, retiredMasters, stayingAs } from "../../providers/openshift/host/change-hosts.ts";
+import { addressesOf } from "../../providers/openshift/host/roles.ts";
 import { type Decision, noDecision } from "../../providers/preflight/decision.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { Refusal, Unanswered } from "../../providers/text/refusal.ts";
@@ -114,7 +115,7 @@ class PlayedHosts extends Learning {
 }
 
 /** Who leaves by the change that was looked at. */
-const leavesIn = (asked: PlayedHosts["asked"][number] | undefined) => asked && addressesOf(asked.change.leaves);
+const leavesIn = (asked: PlayedHosts["asked"][number] | undefined) => asked && addressesOf(leavingHosts(asked.change));
 const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "restart flanneld" });
 const label = (host: string): string => `${host}: restart flanneld`;
 const drift = (host: string): string =>
@@ -208,7 +209,7 @@ describe("check", () => {
     const carry: ResourceKind["carry"] = (world, change, news, olds) => ({
       lines: {
         masters: Object.keys(world.hosts).length,
-        leaving: addressesOf(change.leaves),
+        leaving: addressesOf(leavingHosts(change)),
         stamp: news["stamp"],
         was: olds["lines"],
       },
@@ -928,7 +929,10 @@ describe("read", () => {
     const hosts = new PlayedHosts();
     const retired = { [m3]: "192.168.55.21" };
     await read(playedProvider(hosts), { masters: three, retired, leaving: retired });
-    assert.deepEqual([leavesIn(hosts.asked[0]), hosts.asked[0]?.change.retired], [{}, retired]);
+    assert.deepEqual(
+      [leavesIn(hosts.asked[0]), retiredMasters(hosts.asked[0]?.change ?? assert.fail())],
+      [{}, retired],
+    );
   });
   it("facts are taken anew; of hosts that do not answer the last known stay", async () => {
     const hosts = new PlayedHosts();
@@ -950,7 +954,7 @@ describe("read", () => {
   it("what no update mends is told as drift and is not pending", async () => {
     const seen: unknown[] = [];
     const notes: ResourceKind["notes"] = (world, change, outputs) => {
-      seen.push(world, withRole(change.stays, "master"), outputs);
+      seen.push(world, stayingAs(change, "master"), outputs);
       return ["the CA is doubled"];
     };
     const hosts = new PlayedHosts(m0);

@@ -10,7 +10,14 @@ import { Session } from "../../providers/lifecycle/session.ts";
 import type { Change, ExtraFacts } from "../../providers/change/world.ts";
 import { planFlannel } from "../../providers/flannel-network/plan.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
-import { asMasters, asNodes, withRole } from "../../providers/openshift/host/roles.ts";
+import {
+  withLeaving,
+  withNodesLeaving,
+  withRetired,
+  withStaying,
+} from "../../providers/openshift/host/change-edits.ts";
+import { leavingHostNames, stayingAs } from "../../providers/openshift/host/change-hosts.ts";
+import { asMasters, asNodes } from "../../providers/openshift/host/roles.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { type RecordEntry } from "../../providers/remote/record/entries.ts";
 import { declaredHosts, checkSettings } from "../../providers/settings.ts";
@@ -63,12 +70,10 @@ class PlayedSession {
       acknowledge,
     });
     const { [m3]: address = "", ...survivors } = four;
-    this.change = {
-      stays: declaredHosts(settings, survivors),
-      leaves: asMasters({ [m3]: address }),
-      settings,
-      removals: removalPlansFor(settings),
-    };
+    this.change = withLeaving(
+      withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings, survivors)),
+      asMasters({ [m3]: address }),
+    );
     this.session = new Session(settings, sshDriver);
     this.session.host = (name, address) =>
       ({ name, address, ask: () => this.#answer(name), hold: () => this.#hold(name) }) as unknown as RemoteHost;
@@ -94,7 +99,11 @@ class PlayedSession {
   async look(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {
     this.asked = [];
     const { world, change } = await this.session.look(this.change, new Set(retired), asks);
-    return { world, leaving: Object.keys(change.leaves), nodes: this.asked.filter((name) => name.startsWith("node")) };
+    return {
+      world,
+      leaving: leavingHostNames(change),
+      nodes: this.asked.filter((name) => name.startsWith("node")),
+    };
   }
 }
 
@@ -128,20 +137,20 @@ describe("nodes", () => {
   });
   it("are not visited while the control plane is as it always was, but for one that leaves", async () => {
     const seen = new PlayedSession(3);
-    const change = { ...seen.change, leaves: {}, leavingNodes: asNodes({ [node(7)]: "10.1.1.7" }) };
+    const change = withNodesLeaving(withLeaving(seen.change, {}), asNodes({ [node(7)]: "10.1.1.7" }));
     await seen.session.look(change, new Set(), ["nodes", "leftovers"]);
     assert.deepEqual(
       seen.asked.filter((name) => name.startsWith("node")),
       [node(7)],
     );
-    const { world } = await seen.session.look({ ...change, retired: { [m3]: "192.168.55.21" } });
+    const { world } = await seen.session.look(withRetired(change, { [m3]: "192.168.55.21" }));
     assert.equal(Object.keys(world.nodes).length, 3);
   });
   it("two looks at the same time ask each node once", async () => {
     const seen = new PlayedSession(30);
     await Promise.all([
       seen.session.look(seen.change),
-      seen.session.look({ ...seen.change, leaves: {} }, new Set(), ["nodes", "undeclared"]),
+      seen.session.look(withLeaving(seen.change, {}), new Set(), ["nodes", "undeclared"]),
     ]);
     assert.deepEqual([seen.asked.filter((name) => name.startsWith("node")).length, seen.most], [30, 20]);
   });
@@ -263,7 +272,7 @@ describe("a host that was retired earlier", () => {
         ["restart-flannel", node(1), true],
       ],
     );
-    assert.deepEqual(judge(world, seen.change, withRole(seen.change.stays, "master")).refusals, []);
+    assert.deepEqual(judge(world, seen.change, stayingAs(seen.change, "master")).refusals, []);
   });
 });
 
@@ -310,7 +319,8 @@ describe("the permit to change something", () => {
     return {
       session,
       asked,
-      permit: () => session.permit({ stays: asMasters(survivors), leaves: asMasters({ [m3]: address }) }),
+      permit: () =>
+        session.permit(withLeaving(withStaying({ hosts: {} }, asMasters(survivors)), asMasters({ [m3]: address }))),
     };
   };
   beforeEach(() => {

@@ -28,6 +28,7 @@ import {
   serviceEdits,
   switchableLines,
 } from "../../providers/openshift/haproxy/switch.ts";
+import { withLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { type FileFacts, isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import {
@@ -255,7 +256,7 @@ describe("a line that a master which stays has lost", () => {
     it("the lines of a host that leaves, until nothing of it is left: a drain that is blocked puts them back", () => {
       const quiet = withText(world, haproxyText(3, false));
       assert.equal(rememberedLines(quiet, leaves, lb0, knownLines), knownLines);
-      const retired = { ...leaves, leaves: {} };
+      const retired = withLeaving(leaves, {});
       assert.doesNotMatch(JSON.stringify(rememberedLines(quiet, retired, lb0, knownLines)), /master3/);
     });
     it("and those that it has in sections of nobody else", () => {
@@ -403,7 +404,7 @@ describe("names on server lines", () => {
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
   });
   it("a host that is declared by name is found by the addresses it has there, and by other names of them", () => {
-    const byName: Change = { ...change, leaves: asMasters({ [master(3)]: "m3.example.com" }) };
+    const byName: Change = withLeaving(change, asMasters({ [master(3)]: "m3.example.com" }));
     const aliases = { "m3.example.com": ["192.168.55.21", "FD00::21"], "c.example.com": ["fd00:0::21"] };
     const state = withBalancer(
       withMasterConfig(

@@ -9,6 +9,7 @@ import { askForInventory } from "../../providers/ansible-inventory/look.ts";
 import { planInventoryReturn } from "../../providers/ansible-inventory/plan-return.ts";
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import type { Change } from "../../providers/change/world.ts";
+import { withReturning } from "../../providers/openshift/host/change-edits.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { changeWithout, healthyWorld, inventoryText, master, masterAddress } from "../change/world.ts";
 
@@ -24,7 +25,7 @@ test("the newest are moved back, and those of other hosts stay aside", async (t)
     utimesSync(join(folder, "host_vars", name), 1000 + at, 1000 + at);
   }
   const back = { address: masterAddress(3), roles: ["master", "node"], left: "1", wasOut: true, machine: "" } as const;
-  const change: Change = { ...changeWithout(3, []), returns: { [master(3)]: back } };
+  const change: Change = withReturning(changeWithout(3, []), { [master(3)]: back });
   const planned = async () => {
     const inventory = await askForInventory(thisMachine, join(folder, "hosts"), "master-3");
     return planInventoryReturn({ ...healthyWorld(4), inventory }, change);

@@ -9,6 +9,7 @@ import { carryOutSteps } from "../../providers/lifecycle/apply-carry-out.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { planDrain } from "../../providers/node-drain/plan.ts";
+import { withNodesLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { asNodes } from "../../providers/openshift/host/roles.ts";
 import type { CommandOptions } from "../../providers/remote/host/host.ts";
 import type { Settings } from "../../providers/settings.ts";
@@ -66,11 +67,10 @@ class PlayedNodes {
   /** Plans for the cluster of `worldWithWorkers`, and carries that out. */
   retire(names: readonly string[], drain: Partial<Settings["drain"]> = {}): Promise<void> {
     const base = changeWithout(4, []);
-    const change: Change = {
-      ...base,
-      settings: { ...base.settings, drain: { ...base.settings.drain, ...drain } },
-      leavingNodes: asNodes(filterKeys(workerAddresses, (name) => names.includes(name))),
-    };
+    const change: Change = withNodesLeaving(
+      { ...base, settings: { ...base.settings, drain: { ...base.settings.drain, ...drain } } },
+      asNodes(filterKeys(workerAddresses, (name) => names.includes(name))),
+    );
     const nothing = (): undefined => undefined;
     const run = async (script: string, options: CommandOptions) => ({
       stderr: "",

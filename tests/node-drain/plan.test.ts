@@ -11,7 +11,7 @@ import type { Budget, BudgetFacts, PodLabels } from "../../providers/node-drain/
 import { podsLeftInWords, rehearseDrain } from "../../providers/node-drain/drain-rehearsal.ts";
 import { nodeStanding, nodeStandingInWords, planBalancerReturn, planDrain } from "../../providers/node-drain/plan.ts";
 import type { PodFacts } from "../../providers/openshift/cluster/facts.ts";
-import { withRole } from "../../providers/openshift/host/roles.ts";
+import { stayingAs } from "../../providers/openshift/host/change-hosts.ts";
 import { checkSettings } from "../../providers/settings.ts";
 import {
   haproxyText,
@@ -305,7 +305,7 @@ describe("the plan of a drain", () => {
   it("names what holds its pods, its time, and that nothing is put back", () => {
     const wanted = {
       ...change,
-      settings: checkSettings({ ...settingsWith(withRole(change.stays, "master")), drain: { timeout: 60 } }),
+      settings: checkSettings({ ...settingsWith(stayingAs(change, "master")), drain: { timeout: 60 } }),
     };
     const step = drainStepOf(withPods(world, web, budget("web")), wanted);
     assert.deepEqual([step.timeout, step.back], [60, undefined]);
@@ -407,7 +407,7 @@ describe("the plan of a drain", () => {
     const f5 = {
       ...withPutBack(change),
       settings: checkSettings({
-        ...settingsWith(withRole(change.stays, "master")),
+        ...settingsWith(stayingAs(change, "master")),
         loadBalancers: { f5: { kind: "command", set: "a", verify: "b" } },
         drain: { blocked: "put-back" },
       }),

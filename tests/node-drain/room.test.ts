@@ -6,6 +6,7 @@ import { withLeavingNodes } from "../../providers/change/nodes.ts";
 import type { Change } from "../../providers/change/world.ts";
 import { quantityOf, roomFacts, type RoomNode, type RoomPod } from "../../providers/node-drain/room/facts.ts";
 import { rehearseRoom, workloadKey } from "../../providers/node-drain/room/rehearsal.ts";
+import { withNodesLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { asNodes } from "../../providers/openshift/host/roles.ts";
 import { checkRoom } from "../../providers/preflight/room.ts";
 import { roomNode, roomPod, routerPod } from "../change/nodes-world.ts";
@@ -14,10 +15,9 @@ import { changeWithout, healthyWorld, master, probed } from "../change/world.ts"
 const gibibyte = 2 ** 30;
 
 const nodesLeaving = (...names: string[]): Change =>
-  withLeavingNodes({
-    ...changeWithout(4, []),
-    leavingNodes: asNodes(Object.fromEntries(names.map((name) => [name, name]))),
-  });
+  withLeavingNodes(
+    withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
+  );
 
 function whyPending(pods: readonly RoomPod[], staying: readonly RoomNode[]): string[] {
   const { pending } = rehearseRoom({ nodes: [roomNode("node-1"), ...staying], pods }, nodesLeaving("node-1"));

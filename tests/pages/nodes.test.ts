@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
+import { withHostNames, withNodesLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { asNodes } from "../../providers/openshift/host/roles.ts";
 import { planDocument, planSchema } from "../../providers/pages/document.ts";
 import { type Plan, outlineOf } from "../../providers/pages/outline.ts";
@@ -27,7 +28,7 @@ function retiring(lines: number, nodes: number, renamed: readonly string[] = [])
       ...workers(nodes).map((name) => ({ name, ready: true, unschedulable: false })),
     ],
   }));
-  return { ...ofMaster, world: seen, change: { ...change, leavingNodes, called } };
+  return { ...ofMaster, world: seen, change: withHostNames(withNodesLeaving(change, leavingNodes), called) };
 }
 
 describe("the warning that most nodes are retired", () => {

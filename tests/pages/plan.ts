@@ -1,6 +1,7 @@
 /** A plan of the healthy cluster of the tests. */
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import { leavingHostNames } from "../../providers/openshift/host/change-hosts.ts";
 import type { Plan } from "../../providers/pages/outline.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 
@@ -11,7 +12,7 @@ export function planOf(world: World, change: Change, before: Plan["before"], mor
     type: kind.type,
     beside: kind.beside,
     steps:
-      kind.always === true && before !== undefined && Object.keys(change.leaves).length === 0
+      kind.always === true && before !== undefined && leavingHostNames(change).length === 0
         ? []
         : kind.plan(world, change, inputs),
     ...(kind.brief === undefined ? {} : { brief: kind.brief }),

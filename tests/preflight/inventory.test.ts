@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { notesOnReturn } from "../../providers/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
+import { isLeaving } from "../../providers/openshift/host/change-hosts.ts";
 import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../change/world.ts";
 import { judgeInTexts as judge } from "./judged.ts";
 
@@ -43,7 +44,7 @@ describe("an ansible_host that is a template", () => {
     assert.deepEqual(judgedInventory(text, mastersOf(3)), []);
     assert.deepEqual(judgedInventory(`${alias}[x]\nm3 ansible_host=${masterAddress(3)}\n`), []);
     assert.deepEqual(judgedInventory(alias), []);
-    assert.equal(master(3) in change.leaves, true);
+    assert.equal(isLeaving(master(3), change), true);
   });
 });
 

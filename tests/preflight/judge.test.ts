@@ -4,6 +4,8 @@ import type { ArchivedAuthority } from "../../providers/archive/archived-authori
 import type { Change, World } from "../../providers/change/world.ts";
 import { type QuorumState, quorum } from "../../providers/openshift/etcd/quorum.ts";
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
+import { withLeaving, withLogIns, withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { leavingHostNames, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
@@ -98,10 +100,8 @@ const holdsSpoilt = [authorityFactsAt(serialPath, "0x20"), authorityFactsAt(etcd
 
 describe("an address that is another host's: told alone, since all else would be the other's", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const declared = (over: Record<string, string>): Change => ({
-    ...change,
-    stays: { ...change.stays, ...asMasters(over) },
-  });
+  const declared = (over: Record<string, string>): Change =>
+    withStaying(change, { ...stayingHosts(change), ...asMasters(over) });
   it("two masters swapped", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: masterAddress(2), [master(2)]: masterAddress(1) })), [
       "the address that is declared for master-1.example.com, 192.168.55.13, is that of master-2.example.com: the cluster has master-1.example.com at 192.168.55.12; correct the address",
@@ -111,14 +111,14 @@ describe("an address that is another host's: told alone, since all else would be
     const { [master(1)]: first, [master(2)]: two } = world.hosts;
     const masters = { ...world.hosts, ...(first && two && { [master(1)]: two, [master(2)]: first }) };
     const logIns = { [master(1)]: { sshAddress: "10.0.0.2" } };
-    assert.deepEqual(refusals({ ...world, hosts: masters }, { ...change, logIns }), [
+    assert.deepEqual(refusals({ ...world, hosts: masters }, withLogIns(change, logIns)), [
       "the host that answers for master-1.example.com at 10.0.0.2 is master-2.example.com, by what it calls itself: the addresses of both are mixed up; correct `address` or `sshAddress`",
       "the host that answers for master-2.example.com at 192.168.55.13 is master-1.example.com, by what it calls itself: the addresses of both are mixed up; correct `address` or `sshAddress`",
     ]);
   });
   it("a leaving host's, and a declared one's: nothing of that is taken away", () => {
     const [address, old] = [masterAddress(1), "master-9.example.com"];
-    const asked = { ...change, leaves: asMasters({ [old]: address }) };
+    const asked = withLeaving(change, asMasters({ [old]: address }));
     assert.deepEqual(refusals(world, asked), [
       `${old} leaves, and the address ${address} belongs to master-1.example.com, which is declared below openshift-masters:masters: one of the two lines is wrong; correct it`,
     ]);
@@ -581,7 +581,7 @@ describe("the direction", () => {
   });
   it("to an address that the cluster does not know: the list is judged all the same, and nothing else", () => {
     const { world, change } = removalPlanOf(4, []);
-    const moved = { ...change, stays: { ...change.stays, ...asMasters({ [master(1)]: "192.168.55.99" }) } };
+    const moved = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "192.168.55.99" }) });
     refused(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
       /^the address of master-1\.example\.com changes from 192\.168\.55\.12 to 192\.168\.55\.99: /,
       /if only SSH uses that one, write `master-1\.example\.com: \{ address: 192\.168\.55\.12, sshAddress: 192\.168\.55\.99 \}`$/,
@@ -597,7 +597,7 @@ describe("adoption", () => {
       node.name === master(1) ? { ...node, address: "10.84.0.11", addresses: ["10.84.0.11", "192.168.55.12"] } : node,
     );
     const twoNetworks = { ...world, cluster: { ...world.cluster, nodes } };
-    const other = { ...change, stays: { ...change.stays, ...asMasters({ [master(1)]: "10.84.0.11" }) } };
+    const other = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "10.84.0.11" }) });
     refused(judge(twoNetworks, other, undefined).refusals, [/address: 192\.168\.55\.12, sshAddress: 10\.84\.0\.11/]);
     assert.deepEqual(judge(twoNetworks, change, undefined).refusals, []);
   });
@@ -1050,7 +1050,7 @@ describe("a decommission that was interrupted passes, wherever it was", () => {
   ] as const)
     it(`${count}→${count - leaving.length}, before each step and behind the last`, () => {
       const { change } = removalPlanOf(count, leaving);
-      let world = healthyWorld(count, Object.keys(change.leaves), leader);
+      let world = healthyWorld(count, leavingHostNames(change), leader);
       let steps = 0;
       for (const [, plan] of chainPlanners)
         for (const step of plan(world, change)) {

@@ -13,6 +13,7 @@ import { keptFacts, keptProbe } from "../../providers/change/undeclared-facts.ts
 import { Session } from "../../providers/lifecycle/session.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { nodeDrain } from "../../providers/node-drain/resource.ts";
+import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
@@ -220,12 +221,15 @@ describe("the resources after it", () => {
     const { inputs } = await checkedBy({}, nodeDrain);
     assert.deepEqual(retirementsIn(inputs), { [m3]: masterAddress(3) });
     const facts = (
-      await cluster.session.look({
-        stays: asMasters(three),
-        leaves: asMasters({ [m3]: masterAddress(3) }),
-        settings: cluster.session.settings,
-        removals: removalPlansFor(cluster.session.settings),
-      })
+      await cluster.session.look(
+        withLeaving(
+          withStaying(
+            { hosts: {}, settings: cluster.session.settings, removals: removalPlansFor(cluster.session.settings) },
+            asMasters(three),
+          ),
+          asMasters({ [m3]: masterAddress(3) }),
+        ),
+      )
     ).world;
     assert.ok(isReachable(facts.hosts[m3]));
   });

@@ -1,6 +1,7 @@
 /** Checks of leaving nodes that the simulated cluster cannot reach. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { withNodesLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { asNodes } from "../../providers/openshift/host/roles.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { refuseManyNodes } from "../../providers/preflight/shared-runs.ts";
@@ -14,7 +15,7 @@ it("more than a hundred nodes in one change are refused", () => {
 });
 
 it("Preflight waits while the pods' requests cannot be queried", () => {
-  const change = { ...changeWithout(4, []), leavingNodes: asNodes({ "node-1": workerAddresses["node-1"] ?? "" }) };
+  const change = withNodesLeaving(changeWithout(4, []), asNodes({ "node-1": workerAddresses["node-1"] ?? "" }));
   const world = { ...worldWithWorkers(), room: { unknown: "no answer" } };
   const { refusals, passing } = judgeChange(world, change, mastersOf(4));
   assert.deepEqual(refusals, []);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";
+import { leavingHostNames } from "../../providers/openshift/host/change-hosts.ts";
 import { checkControllersLease, checkGoneHosts } from "../../providers/preflight/notes.ts";
 import {
   archivedAuthorityOf,
@@ -53,7 +54,7 @@ describe("a host that is gone", () => {
       [3, 4],
       [3, 4].map((n) => `host-gone:${master(n)}`),
     );
-    const world = unreachable(unreachable(healthyWorld(5, Object.keys(change.leaves)), master(3)), master(4));
+    const world = unreachable(unreachable(healthyWorld(5, leavingHostNames(change)), master(3)), master(4));
     assert.deepEqual(
       notesOf(checkGoneHosts, world, change).map((note) => note.split(" ")[0]),
       [master(3), master(4)],

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { World } from "../../providers/change/world.ts";
+import { allWithRole } from "../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { allWithRole } from "../../providers/openshift/host/roles.ts";
 import {
   master,
   masterAddress,

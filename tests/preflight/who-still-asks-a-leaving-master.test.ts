@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { withSeenNames } from "../../providers/change/host-names.ts";
 import type { World } from "../../providers/change/world.ts";
+import { withLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { asMembers } from "../../providers/openshift/host/roles.ts";
 import { apiCertificatePath } from "../../providers/openshift/master/certificates.ts";
 import { leavingPatterns } from "../../providers/retirement-report/findings.ts";
@@ -208,7 +209,7 @@ it("a master that only leaves etcd may be asked on; what names its etcd is told"
   const leaves = asMembers({ [m0]: masterAddress(0) });
   const { refusals, left } = await judged(files, staying, undefined, [], {
     world,
-    change: { ...change, settings, leaves },
+    change: withLeaving({ ...change, settings }, leaves),
   });
   assert.deepEqual(refusals, []);
   assert.deepEqual(left, [`/etc/calico/calicoctl.cfg names ${m0} on 3 hosts (line 1)`]);

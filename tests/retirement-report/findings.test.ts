@@ -5,8 +5,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../providers/change/world.ts";
+import { withLeaving } from "../../providers/openshift/host/change-edits.ts";
+import { leavingHosts, stayingMasters } from "../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { asMasters, stayingMasters } from "../../providers/openshift/host/roles.ts";
+import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { findingsInWords, unsearchedPlaces } from "../../providers/retirement-report/findings-in-words.ts";
 import { isLeftToPeople, leavingPatterns, leftoverFindings } from "../../providers/retirement-report/findings.ts";
 import type { ObjectMention } from "../../providers/retirement-report/leftovers/cluster.ts";
@@ -165,7 +167,7 @@ describe("a healthy cluster that loses master-3", () => {
     );
   });
   it("a retired host that is visited no more is not looked for", () => {
-    const wanted = { ...change, leaves: { ...change.leaves, ...asMasters({ "old.example.com": "10.0.0.9" }) } };
+    const wanted = withLeaving(change, { ...leavingHosts(change), ...asMasters({ "old.example.com": "10.0.0.9" }) });
     assert.deepEqual(
       leavingPatterns(world, wanted).map(({ name }) => name),
       [m3],

@@ -8,6 +8,7 @@ import type { Change, World } from "../../providers/change/world.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
+import { withLeaving } from "../../providers/openshift/host/change-edits.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import { lookForLeftovers } from "../../providers/retirement-report/look.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";
@@ -91,7 +92,7 @@ describe("who is asked", () => {
     const hosts = new AnsweringHosts(world);
     assert.deepEqual(await lookForLeftovers(hosts.session, world, change), {});
     assert.deepEqual(
-      await lookForLeftovers(hosts.session, world, { ...change, leaves: asMasters({ "old.example.com": "10.0.0.9" }) }),
+      await lookForLeftovers(hosts.session, world, withLeaving(change, asMasters({ "old.example.com": "10.0.0.9" }))),
       {},
     );
     assert.deepEqual(hosts.asked, []);

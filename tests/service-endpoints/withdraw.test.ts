@@ -4,6 +4,8 @@ import { describe, it } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Change } from "../../providers/change/world.ts";
+import { withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { endpointScript, withdrawEndpoint } from "../../providers/service-endpoints/apply.ts";
 import { master, removalPlanOf } from "../change/world.ts";
 import { PlayedHost, shells } from "../openshift/played-host.ts";
@@ -12,15 +14,16 @@ const [m0, m1, m2, m3] = [0, 1, 2, 3].map(master) as [string, string, string, st
 const { change } = removalPlanOf(4, [3]);
 
 /** The same change, with members of etcd on these masters alone. */
-const withMembersOn = (...members: readonly string[]): Change => ({
-  ...change,
-  stays: Object.fromEntries(
-    Object.entries(change.stays).map(([name, host]) => {
-      const others = host.roles.filter((role) => role !== "etcd");
-      return [name, members.includes(name) ? host : { ...host, roles: others }];
-    }),
-  ),
-});
+const withMembersOn = (...members: readonly string[]): Change =>
+  withStaying(
+    change,
+    Object.fromEntries(
+      Object.entries(stayingHosts(change)).map(([name, host]) => {
+        const others = host.roles.filter((role) => role !== "etcd");
+        return [name, members.includes(name) ? host : { ...host, roles: others }];
+      }),
+    ),
+  );
 
 /** What each host is asked for, in order: `lease` and `endpoint`. */
 async function asked(name: string, wanted: Change, broken = ""): Promise<{ asked: string[]; said: string[] }> {
@@ -49,7 +52,10 @@ describe("an API's address goes out of the kubernetes service", () => {
   });
   it("with etcd on hosts of its own: the lease through one of them, the endpoint through a master", async () => {
     const [name, address] = ["etcd-0.example.com", "192.0.2.50"];
-    const apart = { ...change, stays: { ...withMembersOn().stays, [name]: { address, roles: ["etcd"] as const } } };
+    const apart = withStaying(change, {
+      ...stayingHosts(withMembersOn()),
+      [name]: { address, roles: ["etcd"] as const },
+    });
     assert.deepEqual((await asked(m0, apart)).asked, [`${name}: lease`, `${m1}: endpoint`]);
   });
   it("with etcd on some masters: rather through one of those", async () => {

@@ -6,6 +6,7 @@ import { afterReturn } from "../../change/returns.ts";
 import type { Step } from "../../change/step.ts";
 import { removeMember } from "../../etcd-membership/apply.ts";
 import { takeOutOfPools } from "../../load-balancer-pool/apply-out-of-service.ts";
+import { returningHosts } from "../../openshift/host/change-hosts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { type Restoration, putBackFiles } from "../../restore/apply.ts";
@@ -22,7 +23,7 @@ export async function putMasterOnMachine(context: StepContext, step: Step<"resto
   const { session, change } = context;
   await unpackMaster(hostOfChange(context, step.host), step, {
     settings: change.settings,
-    machine: change.returns?.[step.host]?.machine ?? "",
+    machine: returningHosts(change)[step.host]?.machine ?? "",
     run: session.set,
   });
 }
@@ -92,7 +93,7 @@ export async function prepareFirstStart(
 ): Promise<void> {
   const script = ["set -e", "exec 2>&1", ...commands].join("\n");
   await hostOfChange(context, name).run(script, { what: "making it read its new files", deadline: 600 });
-  const address = context.change.returns?.[name]?.address ?? name;
+  const address = returningHosts(context.change)[name]?.address ?? name;
   const options = { what: `trying the ports of ${name}`, deadline: 60 };
   const answers = (await hostOfChange(context, from).ask(knockScript(address, ports), options)).stdout.split("\n");
   const open = ports.filter((port) => answers.includes(`${port} open`));

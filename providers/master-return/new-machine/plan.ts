@@ -6,10 +6,12 @@ import type { Change, World } from "../../change/world.ts";
 import { filterKeys, mapValues } from "../../collections.ts";
 import { poolsToLeave } from "../../load-balancer-pool/plan-in.ts";
 import { describeTakeOut } from "../../load-balancer-pool/plan.ts";
+import { withLeaving, withReturning } from "../../openshift/host/change-edits.ts";
+import { returningHosts, returningMasters, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { type HostIdentity, hostApiPort, identityOf, returningMasters } from "../../openshift/host/identity.ts";
+import { type HostIdentity, hostApiPort, identityOf } from "../../openshift/host/identity.ts";
 import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
-import { asMembers, hasRole, stayingMasters } from "../../openshift/host/roles.ts";
+import { asMembers, hasRole } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { sh } from "../../text/quote.ts";
 import type { MasterArchive } from "../facts.ts";
@@ -67,8 +69,10 @@ export interface FirstStart {
 
 /** Undefined once a static pod may run there: a restart of docker would end it. */
 export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
-  const { returns = {} } = change;
-  if (returns[name]?.anew !== true || facts.pods.some((manifest) => staticPodManifests.includes(manifest)))
+  if (
+    returningHosts(change)[name]?.anew !== true ||
+    facts.pods.some((manifest) => staticPodManifests.includes(manifest))
+  )
     return undefined;
   const [from = ""] = stayingMasters(change);
   const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
@@ -82,13 +86,16 @@ export function firstStartOf(name: string, facts: MasterFacts, world: World, cha
       ifRunning("docker.service"),
     ],
     from,
-    ports: [hostApiPort(identityOf(name, change)), ...(hasRole(returns, name, "etcd") ? [2379, 2380] : [])],
+    ports: [
+      hostApiPort(identityOf(name, change)),
+      ...(hasRole(returningHosts(change), name, "etcd") ? [2379, 2380] : []),
+    ],
   };
 }
 
 /** The old machine's member, while etcd lists it. */
 export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
-  const lost = change.returns?.[name]?.lostMember;
+  const lost = returningHosts(change)[name]?.lostMember;
   return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lost)?.id;
 }
 
@@ -105,10 +112,10 @@ export function withoutLostMember(name: string, world: World, change: Change): W
 }
 
 /** The change in which that member leaves. A new one takes its place, so how many are left is no risk. */
-export function losingMember(name: string, { returns = {}, ...change }: Change): Change {
+export function losingMember(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
-  const leaves = asMembers(filterKeys(returningMasters({ returns }), (other) => other === name));
-  return { ...change, leaves, settings: { ...change.settings, acknowledge } };
+  const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));
+  return withLeaving({ ...withReturning(change, {}), settings: { ...change.settings, acknowledge } }, leaves);
 }
 
 export function lostMemberSteps(of: string, world: World, change: Change): Step[] {

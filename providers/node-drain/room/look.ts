@@ -3,8 +3,8 @@ import type { LookAccess } from "../../change/look-access.ts";
 import { isLeavingNode } from "../../change/nodes.ts";
 import type { Change, World } from "../../change/world.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
+import { stayingAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable, type Unknown } from "../../openshift/host/facts.ts";
-import { withRole } from "../../openshift/host/roles.ts";
 import { askHost, type RemoteHost } from "../../remote/host/host.ts";
 import { isEvictable } from "../drain-rehearsal.ts";
 import { roomFacts, type RoomFacts } from "./facts.ts";
@@ -23,7 +23,7 @@ export async function askForRoom(host: RemoteHost, script: string): Promise<Room
 /** Reads `world.room`, if a node that leaves has its Node, or a leaving master has a pod that moves. */
 export async function lookAtRoom(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const cluster = ifReachable(world.cluster);
-  const [through] = Object.entries(withRole(change.stays, "master")).filter(([name]) => isReachable(world.hosts[name]));
+  const [through] = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
   const matters = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
   if (through === undefined || cluster?.nodes.some(matters) !== true) return {};

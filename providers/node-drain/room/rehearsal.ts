@@ -2,8 +2,8 @@
 import { leavingNodeNames } from "../../change/nodes.ts";
 import type { Change } from "../../change/world.ts";
 import { groupBy } from "../../collections.ts";
+import { leavingAs } from "../../openshift/host/change-hosts.ts";
 import { nodeNameOf } from "../../openshift/host/identity.ts";
-import { withRole } from "../../openshift/host/roles.ts";
 import type { RoomFacts, RoomPod } from "./facts.ts";
 import { type Placement, placePods, suitsLabels, type UnplacedPod } from "./placement.ts";
 
@@ -54,7 +54,7 @@ const lastRehearsal = new WeakMap<RoomFacts, { readonly who: string; readonly re
 
 export function rehearseRoom(facts: RoomFacts, change: Change): RoomRehearsal {
   const nodesOf = (names: readonly string[]): string[] => names.map((name) => nodeNameOf(name, change));
-  const [plain, all] = [nodesOf(leavingNodeNames(change)), nodesOf(Object.keys(withRole(change.leaves, "node")))];
+  const [plain, all] = [nodesOf(leavingNodeNames(change)), nodesOf(Object.keys(leavingAs(change, "node")))];
   const who = JSON.stringify([plain, all]);
   const known = lastRehearsal.get(facts);
   if (known?.who === who) return known.result;

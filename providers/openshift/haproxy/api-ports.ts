@@ -2,9 +2,9 @@
 import type { HaproxySettings } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
 import { bracketed } from "../host/addresses.ts";
+import { type KnownHosts, stayingMasters } from "../host/change-hosts.ts";
 import { type Unreachable, isReachable } from "../host/facts.ts";
-import { type KnownHosts, usualApiPort } from "../host/identity.ts";
-import { stayingMasters } from "../host/roles.ts";
+import { usualApiPort } from "../host/identity.ts";
 import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "./binds.ts";
 import type { BalancerFacts } from "./facts.ts";
 import { identityAtBalancer } from "./switch.ts";

@@ -5,10 +5,10 @@
 import type { HaproxySettings } from "../../settings.ts";
 import { quote, sh } from "../../text/quote.ts";
 import { isIpLiteral } from "../host/addresses.ts";
+import { type KnownHosts, allWithRole, leavingNodes } from "../host/change-hosts.ts";
 import { scriptInParts } from "../host/framed-answers.ts";
-import type { KnownHosts } from "../host/identity.ts";
 import { identityProbe, readinessShell } from "../host/probe.ts";
-import { addressesOf, allWithRole } from "../host/roles.ts";
+import { addressesOf } from "../host/roles.ts";
 import { sharedAddressShell, standbyShell } from "./standby.ts";
 import { apiThroughBalancer } from "./switch.ts";
 
@@ -131,14 +131,14 @@ export interface BalancerProbe {
 /** From the configuration. */
 export const balancerProbeOptions = (
   entry: HaproxySettings,
-  change: Pick<KnownHosts, "stays" | "leaves" | "leavingNodes">,
+  change: KnownHosts,
   api = apiThroughBalancer(entry),
 ): BalancerProbe => ({
   config: entry.config,
   service: entry.service,
   api,
   address: entry.address,
-  names: Object.values({ ...allWithRole(change, "master"), ...addressesOf(change.leavingNodes ?? {}) }).filter(
+  names: Object.values({ ...allWithRole(change, "master"), ...addressesOf(leavingNodes(change)) }).filter(
     (address) => !isIpLiteral(address),
   ),
 });

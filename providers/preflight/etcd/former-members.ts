@@ -3,9 +3,10 @@ import type { Change, World } from "../../change/world.ts";
 import { filterKeys } from "../../collections.ts";
 import { hostAndPort } from "../../openshift/etcd/conf.ts";
 import { isAddressOf } from "../../openshift/host/addresses.ts";
+import { leavingHosts, retiredMasters, stayingHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
 import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../../openshift/host/identity.ts";
-import { type ClusterHost, type ClusterHosts, addressesOf, stayingMasters } from "../../openshift/host/roles.ts";
+import { type ClusterHost, type ClusterHosts, addressesOf } from "../../openshift/host/roles.ts";
 import { clientUrls } from "../../openshift/master/config.ts";
 import { isAddress, isHostName } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
@@ -39,7 +40,7 @@ export const formerMemberNotes = (world: World, change: Change): string[] =>
 
 function findFormerMembers(world: World, change: Change): FormerMember[] {
   if (stayingEtcd(world, change) === undefined) return [];
-  const accounted = { ...change.retired, ...addressesOf(change.leaves), ...hostsOfMembers(change) };
+  const accounted = { ...retiredMasters(change), ...addressesOf(leavingHosts(change)), ...hostsOfMembers(change) };
   const found = undeclaredHosts(world, change, accounted).filter(
     (seen) => isFormerMember(seen) && contradictions(seen).length === 0,
   );
@@ -47,7 +48,7 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
   return found.flatMap((seen) => {
     const words = [seen.name, ...seen.addresses];
     const [declared] = Object.entries(
-      filterKeys(addressesOf(change.stays), (name) =>
+      filterKeys(addressesOf(stayingHosts(change)), (name) =>
         words.some((word) => isAddressOf(identityOf(name, change), word)),
       ),
     );

@@ -3,26 +3,27 @@ import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import { type World, memberDownRisk } from "../../change/world.ts";
 import { objectionsOfHost, objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
+import { membersDown, rejoiningMasters, staysAs } from "../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
-import { hasRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 
 export const checkJoins: PreflightCheck = (world, change) => {
-  const { joins = [] } = change;
   const members = stayingEtcd(world, change)?.etcd.members;
-  if (joins.length === 0 || members === undefined) return {};
+  if (rejoiningMasters(change).length === 0 || members === undefined) return {};
   const memberOf = (host: string) => membersFitting(host, change, members)[0];
-  const missing = joins.filter((host) => memberOf(host) === undefined);
-  const hosts = joins.flatMap((host) => [...objectionsOfHost(host, world, change)]);
+  const missing = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
+  const hosts = rejoiningMasters(change).flatMap((host) => [...objectionsOfHost(host, world, change)]);
   // other checks report what is wrong with the members that stay
   const others = missing
     .slice(0, 1)
     .flatMap((host) => objectionsOfMembers(host, world, change))
-    .filter(({ about }) => !hasRole(change.stays, about, "etcd"));
+    .filter(({ about }) => !staysAs(about, change, "etcd"));
   return {
     refusals: [...hosts, ...others],
-    passing: joins.filter((host) => memberOf(host)?.started === true).flatMap((host) => refuseIllAgain(host, world)),
+    passing: rejoiningMasters(change)
+      .filter((host) => memberOf(host)?.started === true)
+      .flatMap((host) => refuseIllAgain(host, world)),
   };
 };
 
@@ -34,14 +35,17 @@ function refuseIllAgain(host: string, { hosts }: World): Refusal[] {
   return [new Refusal("join-unfinished", text, { about: host })];
 }
 
-export const checkMembersDown: PreflightCheck = ({ hosts }, { down = [], settings }) => {
-  const skipped = down.map((name) => {
+export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
+  const skipped = membersDown(change).map((name) => {
     const facts = hosts[name];
     const why = isReachable(facts) ? (facts.etcd?.detail ?? facts.etcdSeen) : escapeControls(facts?.unreachable ?? "");
     return `the etcd member of ${name} is down (${why}), as acknowledged: it counts against the quorum, and its /etc/etcd is neither backed up nor edited until it is back`;
   });
-  const needless = settings.acknowledge
-    .filter((risk) => risk.startsWith(memberDownRisk("")) && !down.some((name) => risk === memberDownRisk(name)))
+  const needless = change.settings.acknowledge
+    .filter(
+      (risk) =>
+        risk.startsWith(memberDownRisk("")) && !membersDown(change).some((name) => risk === memberDownRisk(name)),
+    )
     .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
   return { notes: [...skipped, ...needless] };
 };

@@ -25,17 +25,18 @@ import {
 } from "../../ledger/ledger.ts";
 import { deletedEtcdHosts, rejoinCandidates } from "../../ledger/requests.ts";
 import { hostAndPort } from "../../openshift/etcd/conf.ts";
-import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
-import type { HostNames } from "../../openshift/host/identity.ts";
+import { withHostNames, withLeaving, withRejoining, withRetired } from "../../openshift/host/change-edits.ts";
 import {
-  type ClusterHosts,
-  addressesOf,
-  asMembers,
-  hasRole,
+  hostNamesOf,
+  leavesAs,
+  rejoiningMasters,
+  retiredMasters,
+  returningHosts,
+  stayingAs,
   stayingMasters,
-  withRole,
-  withoutEtcdRole,
-} from "../../openshift/host/roles.ts";
+} from "../../openshift/host/change-hosts.ts";
+import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
+import { type ClusterHosts, addressesOf, asMembers, hasRole } from "../../openshift/host/roles.ts";
 import { hasEtcdManifest, runsEtcd } from "../../openshift/master/facts.ts";
 import { isAddress, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
@@ -52,13 +53,13 @@ export function decideMembers(
   retiring: ClusterHosts,
 ): Operations<"etcd"> {
   const { ledger } = situation;
-  const { settings, returns = {} } = situation.change;
+  const { settings } = situation.change;
+  const returns = returningHosts(situation.change);
   const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
-  const change = {
-    ...situation.change,
-    retired: { ...situation.change.retired, ...addressesOf(retiring) },
-    called: { ...fieldOf(ledger, "names"), ...situation.change.called } as Record<string, HostNames>,
-  };
+  const change = withHostNames(
+    withRetired(situation.change, { ...retiredMasters(situation.change), ...addressesOf(retiring) }),
+    { ...fieldOf(ledger, "names"), ...hostNamesOf(situation.change) },
+  );
   const rejoins = mapValues(
     filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
     (address, name) => decideRejoin(name, address, { ...situation, change }),
@@ -75,13 +76,9 @@ export function decideMembers(
     (name, operation) => !(name in rejoins) && !isCovered(name, operation),
   );
   const joins = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
-  const removals = decideRemovals(
-    { ...situation, change: { ...change, stays: withoutEtcdRole(change.stays, joins), joins } },
-    kept,
-    retiring,
-  );
+  const removals = decideRemovals({ ...situation, change: withRejoining(change, joins) }, kept, retiring);
   const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
-    if (name in change.retired) return { ...operation, state: "superseded" };
+    if (name in retiredMasters(change)) return { ...operation, state: "superseded" };
     return isUnfinished(operation) ? settled(operation, situation) : operation;
   });
   return { ...earlier, ...returnsWithoutMember(situation, kept), ...removals, ...rejoins };
@@ -92,7 +89,7 @@ const returnsWithoutMember = (
   { ledger, world, change, newId }: Situation,
   kept: Operations<"etcd">,
 ): Operations<"etcd"> =>
-  mapValues(change.returns ?? {}, ({ address }, name): Operation<"etcd"> | undefined => {
+  mapValues(returningHosts(change), ({ address }, name): Operation<"etcd"> | undefined => {
     const facts = ifReachable(world.hosts[name]);
     const hadMember =
       ledger.hosts[name]?.identity?.member !== undefined || (facts !== undefined && hasEtcdManifest(facts));
@@ -104,13 +101,13 @@ const returnsWithoutMember = (
 /** The removals that are open in this run. @param kept the earlier operations that still count */
 function decideRemovals(situation: Situation, kept: Operations<"etcd">, retiring: ClusterHosts): Operations<"etcd"> {
   const { ledger, world, change, isFirstRun, newId } = situation;
-  const { joins = [], retired = {} } = change;
   const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
-  const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retired));
-  const alone = (name: string, hosts: ClusterHosts): Change => ({
-    ...change,
-    leaves: mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
-  });
+  const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
+  const alone = (name: string, hosts: ClusterHosts): Change =>
+    withLeaving(
+      change,
+      mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
+    );
   const known = fieldOf(ledger, "identity");
   const asked = {
     ...filterKeys(begun, (name) => isRemovalDue(name, world, alone(name, begun), known)),
@@ -122,7 +119,9 @@ function decideRemovals(situation: Situation, kept: Operations<"etcd">, retiring
   };
   const wanted = filterKeys(asked, (name) => successorOf(name, alone(name, asked)) === undefined);
   const manual =
-    isFirstRun || joins.length > 0 ? {} : formerMembers(world, { ...change, leaves: { ...wanted, ...retiring } });
+    isFirstRun || rejoiningMasters(change).length > 0
+      ? {}
+      : formerMembers(world, withLeaving(change, { ...wanted, ...retiring }));
   return mapValues({ ...manual, ...wanted }, ({ address, roles }, name): Operation<"etcd"> => {
     const listsOnly = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
     const removal = {
@@ -139,7 +138,7 @@ function decideRemovals(situation: Situation, kept: Operations<"etcd">, retiring
 function decideRejoin(name: string, address: string, situation: Situation): Operation<"etcd"> {
   const { ledger, world, change, newId } = situation;
   const last = ledger.hosts[name]?.operations?.etcd;
-  const joining = { ...change, stays: withoutEtcdRole(change.stays, [name]), joins: [name] };
+  const joining = withRejoining(change, [name]);
   /** Doubt counts as yes. */
   const isDue = (counts: (step: Step) => boolean): boolean =>
     [...clusterPlans(change), planInventoryReturn].some(
@@ -168,9 +167,13 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
   const [known, out] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   // by its id, since a member may be known under the name of a line that was renamed too
-  const listed = Object.keys({ ...masters, ...etcdHosts, ...change.retired, ...change.returns, ...out }).map(
-    (name) => known[name]?.member,
-  );
+  const listed = Object.keys({
+    ...masters,
+    ...etcdHosts,
+    ...retiredMasters(change),
+    ...returningHosts(change),
+    ...out,
+  }).map((name) => known[name]?.member);
   const byMember = mapValues(known, ({ member }) => {
     if (listed.includes(member)) return undefined;
     const address = hostAndPort(members.find(({ id }) => id === member)?.peerURLs[0] ?? "")?.host;
@@ -182,7 +185,7 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
 /** Masters with `etcd: false` that have a member, run etcd, or have its manifest and were not taken out yet. */
 function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  return filterKeys(withRole(change.stays, "master"), (name) => {
+  return filterKeys(stayingAs(change, "master"), (name) => {
     if (!mastersWithoutEtcd(change.settings).includes(name)) return false;
     const facts = ifReachable(world.hosts[name]);
     const hasEtcd =
@@ -195,6 +198,6 @@ function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts
 function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
   const members = membersFitting(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isOwn = ({ id }: { readonly id: string }): boolean =>
-    hasRole(change.leaves, name, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
+    leavesAs(name, change, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
   return members.every(isOwn) && isLeftInCluster(world, change);
 }

@@ -5,10 +5,17 @@ import { memberOfHost, membersFitting, stayingEtcd } from "../../change/members.
 import type { Change, World } from "../../change/world.ts";
 import { snapshotEndpoint } from "../../etcd-snapshot/plan.ts";
 import type { ListedMember } from "../../openshift/etcd/answers.ts";
+import {
+  leavingHostNames,
+  stayingAs,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { hostsOfMembers } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { hasRole, isEtcdApart, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { isEtcdApart } from "../../openshift/host/roles.ts";
 import { clientUrls } from "../../openshift/master/config.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
@@ -20,8 +27,8 @@ import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts
 /** No staying master runs etcd, and no other host of etcd is declared: nothing else about etcd can be judged. */
 export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
   const facts = stayingMasters(change).map((name) => world.hosts[name]);
-  if (isEtcdApart(change.stays) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
-  const leaving = Object.keys(change.leaves).filter(
+  if (isEtcdApart(stayingHosts(change)) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
+  const leaving = leavingHostNames(change).filter(
     (name) => isReachable(world.hosts[name]) && canHaveEtcd(world.hosts[name]),
   );
   if (leaving.length > 0)
@@ -59,14 +66,14 @@ export function* refuseIllMember(
   // other refusals cover an etcd that is down, and a member that never started
   const isReported = members === undefined || membersFitting(name, change, members).some(({ started }) => !started);
   const api =
-    hasRole(change.stays, name, "master") && !readiness.ready
+    staysAs(name, change, "master") && !readiness.ready
       ? `; its API is not ready either (${readinessInWords(facts)})`
       : "";
-  const needed = hasRole(change.stays, name, "master")
+  const needed = staysAs(name, change, "master")
     ? "every master that stays must run a healthy member"
     : "every host of etcd must run a healthy member";
   const apart =
-    !isEtcdApart(change.stays) && etcd === undefined && files.etcdConf === undefined
+    !isEtcdApart(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
       : "";
   const without = files.etcdConf === undefined ? { text: "", risks: [] } : orWithoutMember(name, world, change);
@@ -79,7 +86,7 @@ export function* refuseIllMember(
   if (files.etcdConf === undefined)
     yield new Refusal(
       "etcd-conf-missing",
-      `${name}: ${masterPaths.etcdConf} is not there: is this a ${hasRole(change.stays, name, "master") ? "master of OpenShift 3.11" : "host of etcd"}?`,
+      `${name}: ${masterPaths.etcdConf} is not there: is this a ${staysAs(name, change, "master") ? "master of OpenShift 3.11" : "host of etcd"}?`,
       { about: name },
     );
 }
@@ -102,7 +109,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
     ),
   );
   const reported = membersReported(world, change, before);
-  const staying = Object.keys(withRole(change.stays, "etcd"));
+  const staying = Object.keys(stayingAs(change, "etcd"));
   for (const member of list)
     if (!known.has(member.id) && !reported.has(member.id))
       yield new Refusal(
@@ -111,7 +118,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
         { about: member.id },
       );
   for (const member of list)
-    if (!member.started && hasRole(change.stays, known.get(member.id) ?? "", "etcd"))
+    if (!member.started && staysAs(known.get(member.id) ?? "", change, "etcd"))
       yield new Refusal(
         "member-unstarted",
         `the etcd member ${member.id} of ${known.get(member.id) ?? ""} has never started: start or remove it first`,
@@ -137,7 +144,7 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
 
 /** One refusal for all silent members; unreachable hosts have their own. */
 function refuseSilentEtcd(world: World, change: Change): Refusal[] {
-  const staying = Object.keys(withRole(change.stays, "etcd"));
+  const staying = Object.keys(stayingAs(change, "etcd"));
   if (staying.length === 0) {
     const text =
       "no host would be left with a member of etcd that works: keep one in openshift-masters:etcd.hosts, or a master without `etcd: false`, and repair it if it is down";
@@ -151,17 +158,17 @@ function refuseSilentEtcd(world: World, change: Change): Refusal[] {
   return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
 }
 
-function ifNoMemberIsMeant(name: string, { hosts }: World, { stays }: Change): string {
+function ifNoMemberIsMeant(name: string, { hosts }: World, change: Change): string {
   const facts = hosts[name];
   if (isReachable(facts) && isApiDisabled(facts))
     return "as its API's manifest is in disabled/ like that of a retired master, delete its line";
-  const how = hasRole(stays, name, "master") ? "write `etcd: false` into its line" : "delete its line";
+  const how = staysAs(name, change, "master") ? "write `etcd: false` into its line" : "delete its line";
   return `if its member was removed on purpose, ${how}, and \`pulumi up\` takes out what is left of it`;
 }
 
 /** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
-  refusals: Object.keys(withRole(change.stays, "etcd")).flatMap((name) =>
+  refusals: Object.keys(stayingAs(change, "etcd")).flatMap((name) =>
     refusalsFrom(() => snapshotEndpoint(name, world, change)),
   ),
 });

@@ -11,8 +11,9 @@ import {
   decideRemovals,
   quorumState,
 } from "../../openshift/etcd/quorum.ts";
+import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
-import { hasRole, isEtcdApart, leavingMasters, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { isEtcdApart } from "../../openshift/host/roles.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import { asRepaired } from "../broken-hosts.ts";
 import { membersReported } from "../list-of-masters/undeclared-masters.ts";
@@ -37,12 +38,12 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   const reported = membersReported(world, change, before);
   // other checks report what is wrong with staying hosts and undeclared members
   const isReported = ({ id, name, down }: ObservedMember): boolean =>
-    hasRole(change.stays, name, "etcd") || !(name in change.leaves || reported.has(id) || down === true);
+    staysAs(name, change, "etcd") || !(isLeaving(name, change) || reported.has(id) || down === true);
   const now = quorumState(observed);
   const decision = decideRemovals(removalQuestion(asRepaired(observed, isReported), change));
-  const stay = quorumState(observed.filter((member) => !(member.name in change.leaves)));
+  const stay = quorumState(observed.filter((member) => !isLeaving(member.name, change)));
   // after an interrupted run the member may be gone already; the risk is the same
-  const isJudged = decision.reasons.length > 0 || observed.some((member) => member.name in change.leaves);
+  const isJudged = decision.reasons.length > 0 || observed.some((member) => isLeaving(member.name, change));
   const left = [
     ...(isJudged || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
@@ -50,7 +51,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     ...(stay.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
   const lost =
-    now.tolerance < 0 && observed.some(({ name }) => name in change.leaves)
+    now.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change))
       ? [
           new Refusal(
             "quorum-lost",
@@ -73,14 +74,14 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
 /** Where etcd runs apart, a master without a trace of it never had a member; nor had a dead one, if no other has. */
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
-  if (!isReachable(facts)) return stayingMasters(change).some((other) => hasRole(change.stays, other, "etcd"));
-  return !isEtcdApart(change.stays) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts);
+  if (!isReachable(facts)) return stayingMasters(change).some((other) => staysAs(other, change, "etcd"));
+  return !isEtcdApart(stayingHosts(change)) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts);
 };
 
 /** Too few masters are a risk even where etcd has hosts of its own. */
-const refuseFewMasters = ({ stays, settings }: Change): Refusal[] => {
-  const masters = Object.keys(withRole(stays, "master")).length;
-  return masters < 3 ? refuseUnaccepted("below-three-masters", masters, settings.acknowledge) : [];
+const refuseFewMasters = (change: Change): Refusal[] => {
+  const masters = stayingMasters(change).length;
+  return masters < 3 ? refuseUnaccepted("below-three-masters", masters, change.settings.acknowledge) : [];
 };
 
 const refuseMemberCount = (after: number, acknowledged: readonly string[]): Refusal[] => [

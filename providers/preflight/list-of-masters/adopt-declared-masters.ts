@@ -4,9 +4,17 @@ import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  leavesAs,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../../openshift/host/identity.ts";
-import { allWithRole, hasRole, isEtcdApart, stayingMasters } from "../../openshift/host/roles.ts";
+import { isEtcdApart } from "../../openshift/host/roles.ts";
 import { hostsInGroupOrder } from "../../openshift/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../openshift/master/config.ts";
 import { escapeControls } from "../../text/quote.ts";
@@ -40,20 +48,20 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
       yield new Refusal("node-missing", `${name} is declared and has no Node object: register its node first`, {
         about: name,
       });
-    if (!cluster.endpoints.addresses.includes(change.stays[name]?.address ?? ""))
+    if (!cluster.endpoints.addresses.includes(stayingHosts(change)[name]?.address ?? ""))
       yield new Refusal(
         "endpoint-missing",
-        `${name} is declared and ${change.stays[name]?.address ?? ""} is not among the addresses of the kubernetes service (${cluster.endpoints.addresses.join(", ")})`,
+        `${name} is declared and ${stayingHosts(change)[name]?.address ?? ""} is not among the addresses of the kubernetes service (${cluster.endpoints.addresses.join(", ")})`,
         { about: name },
       );
   }
-  if (change.adopts?.includes(name) === true) return;
+  if (adoptedMasters(change).includes(name)) return;
   for (const [balancer, facts] of Object.entries(balancers)) {
     if (!isReachable(facts) || facts.config.files.length === 0) continue;
     if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))
       yield new Refusal(
         "server-line-missing",
-        `${name} is declared and ${balancer} has no server line for ${change.stays[name]?.address ?? ""}: add it to the pool first`,
+        `${name} is declared and ${balancer} has no server line for ${stayingHosts(change)[name]?.address ?? ""}: add it to the pool first`,
         { about: `${name} ${balancer}` },
       );
   }
@@ -66,7 +74,7 @@ function* leftByScaleUp(name: string, { hosts, inventory }: World, change: Chang
   const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
   if (!hasFlannel(name) && stayingMasters(change).some(hasFlannel))
     yield `${name} runs no flanneld, as other masters do: set it up there`;
-  if (!isReachable(inventory) || !hasRole(change.stays, name, "etcd")) return;
+  if (!isReachable(inventory) || !staysAs(name, change, "etcd")) return;
   const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
   if (listed?.length === 0) yield `${name} has a member of etcd: put it into [etcd] of the inventory`;
 }
@@ -81,14 +89,14 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   if (count !== undefined && count !== expected)
     yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
   if (urls !== undefined && urls !== members)
-    yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${isEtcdApart(change.stays) ? "hosts of etcd" : "masters"} are declared`;
+    yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${isEtcdApart(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
 }
 
 /** Notes the Node of each new or leaving master whose Node has another name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
-    const isNews = !(name in before) || hasRole(change.leaves, name, "master");
+    const isNews = !(name in before) || leavesAs(name, change, "master");
     return node === name || !isNews ? [] : [`${name} is the Node ${escapeControls(node)}`];
   });
   return { notes: pairs.length === 0 ? [] : [pairs.join(", ")] };

@@ -4,13 +4,13 @@ import type { Step } from "../../change/step.ts";
 import type { Change, World } from "../../change/world.ts";
 import { mapValues } from "../../collections.ts";
 import { type Operation, type Operations, isUnfinished, masterRoles, mustStartNothing } from "../../ledger/ledger.ts";
+import { withAdopted, withLeaving, withRejoining, withReturning } from "../../openshift/host/change-edits.ts";
 import { unlessRefused } from "../../text/refusal.ts";
 import { type Situation, settled } from "../decision.ts";
 
 /** Would completing the master take such a step? Doubt counts as yes. */
 export function lacksCompletion(name: string, world: World, change: Change, counts: (step: Step) => boolean): boolean {
-  const { returns: _returns, ...others } = change;
-  const alone = { ...others, leaves: {}, joins: [], adopts: [name] };
+  const alone = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
   return clusterPlans(change).some((plan) => unlessRefused(() => plan(world, alone))?.some(counts) ?? true);
 }
 

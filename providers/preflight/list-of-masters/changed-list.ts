@@ -4,19 +4,21 @@ import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import { retiredWhen } from "../../change/returns.ts";
 import type { Change, World } from "../../change/world.ts";
 import { type Ledger, removalsOn } from "../../ledger/ledger.ts";
+import { stayingHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
-import { stayingMasters } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";
 
 export const checkListChange: PreflightCheck = (_world, change, before) => {
   if (before === undefined) return {};
-  const moved = stayingMasters(change).filter((name) => name in before && before[name] !== change.stays[name]?.address);
+  const moved = stayingMasters(change).filter(
+    (name) => name in before && before[name] !== stayingHosts(change)[name]?.address,
+  );
   const refusals = moved.map(
     (name) =>
       new Refusal(
         "address-changed",
-        `the address of ${name} changes from ${before[name] ?? ""} to ${change.stays[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
+        `the address of ${name} changes from ${before[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
         { about: name },
       ),
   );
@@ -34,7 +36,7 @@ export function refuseDeclaredAgain(
     const hadMember = stored.hosts[name]?.identity?.member !== undefined;
     if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, hadMember)) return [];
     const why =
-      change.stays[name]?.address === address
+      stayingHosts(change)[name]?.address === address
         ? ", and is a Node that is no master now: take"
         : ` at ${address}, and comes back only there: correct the address; or take`;
     return new Refusal(

@@ -22,9 +22,25 @@ import {
 import { begunRetirements, deletedMasters } from "../../ledger/requests.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
+import {
+  withHostNames,
+  withLeaving,
+  withLogIns,
+  withRejoining,
+  withRetired,
+} from "../../openshift/host/change-edits.ts";
+import {
+  hostNamesOf,
+  leavingHostNames,
+  leavingHosts,
+  logInsOf,
+  retiredMasters,
+  stayingAs,
+  stayingMasters,
+} from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { identityOf } from "../../openshift/host/identity.ts";
-import { type ClusterHosts, addressesOf, asMasters, withRole } from "../../openshift/host/roles.ts";
+import { type ClusterHosts, addressesOf, asMasters } from "../../openshift/host/roles.ts";
 import { namesInInventory } from "../../openshift/inventory/files.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
@@ -67,14 +83,13 @@ export function decideRetirements(situation: Situation, survey: Change): Retirem
   const begun = begunRetirements(ledger, settings);
   const found = isFirstRun ? halfRetiredHosts(world, situation.change) : {};
   const unfinished = { ...begun, ...deletedMasters(ledger, settings) };
-  const candidates = filterKeys(survey.leaves, (name) => name in unfinished);
-  const change = {
-    ...situation.change,
-    leaves: candidates,
-    retired: { ...situation.change.retired, ...addressesOf(candidates) },
-    called: { ...survey.called, ...situation.change.called },
-    logIns: { ...survey.logIns },
-  };
+  const candidates = filterKeys(leavingHosts(survey), (name) => name in unfinished);
+  const retiring = withRetired(withLeaving(situation.change, candidates), {
+    ...retiredMasters(situation.change),
+    ...addressesOf(candidates),
+  });
+  const names = { ...hostNamesOf(survey), ...hostNamesOf(situation.change) };
+  const change = withLogIns(withHostNames(retiring, names), logInsOf(survey));
   const verdicts = mapValues(candidates, (_host, name) => judgeDeparture(name, { ...situation, change }));
   const retirements = mapValues({ ...unfinished, ...found }, (address, name): Operation<"master"> | undefined => {
     const last = ledger.hosts[name]?.operations?.master;
@@ -146,7 +161,7 @@ export function refuseOldState(
 }
 
 function judgeDeparture(name: string, { ledger, world, change }: Situation): DepartureVerdict {
-  const address = change.leaves[name]?.address ?? name;
+  const address = leavingHosts(change)[name]?.address ?? name;
   const known = identityOfRetiring(name, ledger, world);
   const before = linesIn(ledger, "master");
   const isNow = name in before;
@@ -192,12 +207,12 @@ function judgeDeparture(name: string, { ledger, world, change }: Situation): Dep
 
 /** Files of hosts that stay have it among the members of etcd. */
 const isInMemberLists = (name: string, world: World, change: Change): boolean => {
-  const leaves = asMasters({ [name]: change.leaves[name]?.address ?? name });
+  const leaves = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
   return change.removals.some(
     ({ foothold, plan }) =>
       foothold === undefined &&
       unlessRefused(() =>
-        plan(world, { ...change, leaves, joins: [] }).some(({ takesOut = [] }) => takesOut.length > 0),
+        plan(world, withRejoining(withLeaving(change, leaves), [])).some(({ takesOut = [] }) => takesOut.length > 0),
       ) !== false,
   );
 };
@@ -243,8 +258,8 @@ const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): Host
 const timeInWords = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
 
 /** The declared master that runs on this machine, under another name and address. */
-function declaredOnMachine(world: World, { stays }: Change, machine: string | undefined): Successor | undefined {
-  const name = Object.keys(withRole(stays, "master")).find((master) => {
+function declaredOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
+  const name = stayingMasters(change).find((master) => {
     const facts = world.hosts[master];
     return machine !== undefined && isReachable(facts) && facts.identity.machineId === machine;
   });
@@ -253,7 +268,7 @@ function declaredOnMachine(world: World, { stays }: Change, machine: string | un
 
 /** Refuses a leaving host whose name or address belongs to a declared one. */
 export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
-  Object.keys(change.leaves).flatMap((name) => {
+  leavingHostNames(change).flatMap((name) => {
     const taker = successorOf(name, change);
     if (taker === undefined) return [];
     return new Refusal(
@@ -288,7 +303,7 @@ const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: str
 function footholdsOf(name: string, world: World, change: Change): Foothold[] {
   const identity = identityOf(name, change);
   const words = new Set([name, ...identity.addresses].map(canonicalAddress));
-  const isServer = undeclaredSightings(world, change, withRole(change.stays, "master")).some(
+  const isServer = undeclaredSightings(world, change, stayingAs(change, "master")).some(
     (sighting) =>
       sighting.place === "server" &&
       [sighting.name, sighting.address].some((word) => word !== undefined && words.has(word)),

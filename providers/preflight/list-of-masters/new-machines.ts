@@ -4,8 +4,8 @@ import type { Change, World } from "../../change/world.ts";
 import { etcdRefusals } from "../../etcd-membership/health.ts";
 import { isEmptyMachine } from "../../master-return/new-machine/files.ts";
 import { archiveDue, losingMember, lostMemberOf } from "../../master-return/new-machine/plan.ts";
+import { returningHosts, stayingAs } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
-import { withRole } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { countedNoun } from "../../pages/layout.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
@@ -33,7 +33,7 @@ function refuseUnconfirmed(name: string, address: string, { identity: { machineI
 
 /** Masters whose machines are empty, and not acknowledged or without an archive. Any other refusal would follow. */
 export function refuseEmptyMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
-  const staying = Object.entries(withRole(change.stays, "master")).flatMap(([name, address]) => {
+  const staying = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     const isEmpty = facts !== undefined && isEmptyMachine(facts) && facts.nodeService?.active !== true;
     const { members, node } = clusterTraceOf(name, world, change);
@@ -41,7 +41,7 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
     const wasMaster = before === undefined ? members.length > 0 || node?.master === true : before[name] === address;
     return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
   });
-  const returning = Object.entries(change.returns ?? {}).flatMap(([name, { address, machine }]) => {
+  const returning = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
     const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.forReturn?.archives?.[name]];
     if (facts === undefined || archive === undefined) return [];
     const refusal = (code: "return-no-archive" | "return-occupied", why: string): Refusal =>

@@ -8,10 +8,11 @@ import { objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
 import { archiveDue, withoutLostMember } from "../../master-return/new-machine/plan.ts";
 import { isNodeRestored, ownMasterConfig } from "../../master-return/plan-host.ts";
 import { planReturn } from "../../master-return/plan.ts";
+import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { identityOf } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { hasRole, stayingMasters } from "../../openshift/host/roles.ts";
+import { hasRole } from "../../openshift/host/roles.ts";
 import { differingSettings } from "../../openshift/master/compare-config.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { imagesOf } from "../../openshift/master/pod-mounts.ts";
@@ -23,7 +24,7 @@ import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
 
 /** It is not the machine that left. Any other refusal would follow from this one. */
 export function refuseOtherReturn(world: World, change: Change): Refusal[] {
-  return Object.entries(change.returns ?? {}).flatMap(([name, { address, left, machine, anew }]) => {
+  return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
     const who = `${name} ${anew ? "is being put on a new machine" : `was retired ${retiredWhen(left)} and is to come back`}`;
     if (!isReachable(facts)) {
@@ -38,12 +39,12 @@ export function refuseOtherReturn(world: World, change: Change): Refusal[] {
 }
 
 export const checkReturns: PreflightCheck = (world, change) => {
-  if (change.returns === undefined) return {};
+  if (!hasOperation(change, "return")) return {};
   const [peer = ""] = stayingMasters(change).filter((name) => isReachable(world.hosts[name]));
-  const hosts = Object.keys(change.returns).flatMap((name) => {
+  const hosts = Object.keys(returningHosts(change)).flatMap((name) => {
     const [facts, like] = [ifReachable<MasterFacts>(world.hosts[name]), ifReachable<MasterFacts>(world.hosts[peer])];
     if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
-    const host = { name, facts, peer, like, hasEtcd: hasRole(change.returns ?? {}, name, "etcd") };
+    const host = { name, facts, peer, like, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
     // other checks report what is wrong with the members that stay
     const rest = withoutLostMember(name, world, change);
     const members =
@@ -51,9 +52,9 @@ export const checkReturns: PreflightCheck = (world, change) => {
     const judgement = {
       refusals: [
         ...refuseHost(host, world, change),
-        ...members.filter(({ about, code }) => code !== "etcd-down" && !hasRole(change.stays, about, "etcd")),
+        ...members.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
       ],
-      passing: change.returns?.[name]?.wasOut === true ? refuseTakenPorts(host) : [],
+      passing: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
     return [judgement, judgeNewMachine(name, world, change)];
@@ -92,7 +93,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
   const credentials = world.forReturn?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
     yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpInstead}`);
-  if (change.returns?.[name]?.wasOut !== true) return;
+  if (returningHosts(change)[name]?.wasOut !== true) return;
   const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
   const authorities = [
     ["/etc/origin/master/ca.crt", like.trust.openshift, facts.trust.openshift],
@@ -138,7 +139,7 @@ function differingImages(facts: MasterFacts, like: MasterFacts): [string, string
 }
 
 function* notesOnHost({ name, peer, like }: ComparedHost, world: World, change: Change): Generator<string> {
-  const { wasOut, marks } = change.returns?.[name] ?? {};
+  const { wasOut, marks } = returningHosts(change)[name] ?? {};
   if (wasOut !== true) return;
   const hosts = asJoining(change);
   const differing = differingSettings(

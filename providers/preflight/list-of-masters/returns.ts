@@ -20,8 +20,9 @@ import {
 } from "../../ledger/ledger.ts";
 import { isOutOfPool } from "../../load-balancer-pool/plan.ts";
 import { isEmptyMachine } from "../../master-return/new-machine/files.ts";
+import { withReturning } from "../../openshift/host/change-edits.ts";
+import { staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
-import { hasRole } from "../../openshift/host/roles.ts";
 import { hasEtcdManifest } from "../../openshift/master/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
@@ -150,7 +151,7 @@ function isInService(name: string, situation: Situation): boolean {
   return (
     facts?.readiness.ready === true &&
     ["apiserver.yaml", "controller.yaml"].every((manifest) => facts.pods.includes(manifest)) &&
-    (!hasRole(change.stays, name, "etcd") || facts.etcd?.healthy === true) &&
+    (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true) &&
     facts.nodeService?.active === true &&
     clusterTraceOf(name, world, change).node?.unschedulable === false &&
     !isDisabledInPools(name, situation)
@@ -165,9 +166,8 @@ export const isDisabledInPools = (name: string, { world, change }: Situation): b
 /** A pool, the inventory or a list on another host lacks the master. Doubt counts as yes. */
 export function isMissingFromLists(name: string, { world, change }: Situation): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
-  const { returns: _returns, ...others } = change;
   return (
     lacksCompletion(name, world, change, isListEdit) ||
-    unlessRefused(() => planInventoryReturn(world, others))?.length !== 0
+    unlessRefused(() => planInventoryReturn(world, withReturning(change, {})))?.length !== 0
   );
 }

@@ -2,10 +2,9 @@
 import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
+import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../../openshift/host/facts.ts";
-import { returningMasters } from "../../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../../openshift/host/paths.ts";
-import { allWithRole } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { type UndeclaredHost, sightingsInWords } from "./undeclared/hosts.ts";
@@ -26,7 +25,7 @@ import {
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
   if (before !== undefined) return judgeUnknownToState(world, change, before);
   const all = judgeUndeclared(world, change);
-  const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => undeclared.name in change.leaves;
+  const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
   const late = all
     .filter((verdict) => verdict.says === "leaves" && !isPlanned(verdict))
     .map(
@@ -70,10 +69,10 @@ const unknownMasters = (world: World, change: Change, before: HostAddresses): Un
 const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
 
 /** The name under which it left; where only its address is seen, by that. */
-const retiredNameOf = ({ name, addresses }: UndeclaredHost, { retired = {} }: Change): string | undefined =>
+const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): string | undefined =>
   name === ""
-    ? Object.entries(retired).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
-    : Object.entries(retired).find(([retiredName]) => retiredName === name)?.[0];
+    ? Object.entries(retiredMasters(change)).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
+    : Object.entries(retiredMasters(change)).find(([retiredName]) => retiredName === name)?.[0];
 
 /** @param before the masters of the last `up` */
 function judgeUnknownToState(
@@ -103,8 +102,8 @@ const neverKnownNote = (undeclared: UndeclaredHost): string =>
   "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
 
 /** The message for a retired master that is named again, with the remedy for the places that name it. */
-function namedAgainText(undeclared: UndeclaredHost, name: string, { retired = {} }: Change): string {
-  const address = undeclared.addresses[0] ?? retired[name] ?? name;
+function namedAgainText(undeclared: UndeclaredHost, name: string, change: Change): string {
+  const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
   const host = `${name} (${address})`;
   if (isEtcdMember(undeclared)) {
     const places = sightingsInWords(undeclared.sightings.filter(({ place }) => place === "member" || place === "node"));

@@ -6,6 +6,7 @@ import { groupBy, mapValues } from "../../collections.ts";
 import type { NodeBinding } from "../../ledger/ledger.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
+import { stayingHosts } from "../../openshift/host/change-hosts.ts";
 import { type IdentityFacts, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { isAddress } from "../../settings.ts";
 
@@ -43,16 +44,16 @@ export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBind
  * A line's Node has its name, or else its short name or its address. A line that is bound keeps its binding when its
  * Node is gone: a Node with another name at that address is somebody else. No node is visited for this.
  */
-export function declaredNodesNow(world: World, { settings, stays }: Change, before: NodeBindings): NodeBindings {
+export function declaredNodesNow(world: World, change: Change, before: NodeBindings): NodeBindings {
   const index = nodeIndexOf(world);
-  return mapValues(settings.nodes, ({ address }, name): NodeBinding => {
-    const logIn = ownLogInOf(settings, name);
+  return mapValues(change.settings.nodes, ({ address }, name): NodeBinding => {
+    const logIn = ownLogInOf(change.settings, name);
     const line = { address, ...(logIn && { logIn }) };
     if (index === undefined) return { ...before[name], ...line };
     const fitting = new Set(
       [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
     );
-    const free = [...fitting].filter((node) => !Object.hasOwn(stays, node.name));
+    const free = [...fitting].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
     const { logIn: _logIn, ...bound } = before[name]?.address === address ? before[name] : { address };
     const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);
     const node = index.byName.get(name) ?? found;

@@ -1,7 +1,17 @@
 /** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
 import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
-import { allWithRole, hasRole, leavingMasters, leavingMembers, retiringHosts } from "../../openshift/host/roles.ts";
+import {
+  allWithRole,
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  leavingMembers,
+  retiringHosts,
+  returningHosts,
+  stayingHosts,
+} from "../../openshift/host/change-hosts.ts";
+import { hasRole } from "../../openshift/host/roles.ts";
 import { Refusal, refusalTexts } from "../../text/refusal.ts";
 import {
   type IdentityKind,
@@ -24,7 +34,7 @@ const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
 export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
   const { known, before } = memory;
   const current = Object.entries(currentIdentities(world, change)).filter(
-    ([name]) => !isNewMaster(name, change, before) && change.returns?.[name]?.anew !== true,
+    ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,
   );
   const changed = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) =>
@@ -71,11 +81,12 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
 const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
 /** Such a risk does nothing for a staying host today, and would pass unnoticed on the day that it leaves. */
-export const checkEarlyAcceptance: PreflightCheck = (_world, { stays, returns, settings }) => ({
-  notes: settings.acknowledge.flatMap((risk) => {
+export const checkEarlyAcceptance: PreflightCheck = (_world, change) => ({
+  notes: change.settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
-    const mayLeave = name in settings.etcd.hosts || (settings.retireNodes && name in settings.nodes);
-    if (!hasRole({ ...stays, ...returns }, name, "master") && !mayLeave) return [];
+    const mayLeave =
+      name in change.settings.etcd.hosts || (change.settings.retireNodes && name in change.settings.nodes);
+    if (!hasRole({ ...stayingHosts(change), ...returningHosts(change) }, name, "master") && !mayLeave) return [];
     return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
   }),
 });
@@ -90,8 +101,7 @@ interface ComparedIdentity {
 function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
   if (was === undefined || is === undefined || was === is) return [];
   // a master that only loses its member stays, so its new machine can be accepted
-  const leaves =
-    what === "machine" ? retiringHosts(change).includes(name) : hasRole(change.leaves, name, "master", "etcd");
+  const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
   const at = address === undefined ? name : `${name} (${address})`;
@@ -126,5 +136,5 @@ export function replacementRemedy(name: string, change: Change, what: readonly I
   if (!retiringHosts(change).includes(name))
     return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${up}; if it is to go, put that key back then`;
   const [old, list] = leavingMasters(change).includes(name) ? ["master", "masters"] : ["host", "etcd.hosts"];
-  return `The replacement is not retired instead of the old ${old}. Put \`${name}: { address: ${change.leaves[name]?.address ?? ""} }\` back below openshift-masters:${list} and ${up}; if it is to go, delete the line again then`;
+  return `The replacement is not retired instead of the old ${old}. Put \`${name}: { address: ${leavingHosts(change)[name]?.address ?? ""} }\` back below openshift-masters:${list} and ${up}; if it is to go, delete the line again then`;
 }

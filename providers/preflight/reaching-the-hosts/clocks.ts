@@ -2,8 +2,8 @@
 import type { PreflightCheck } from "../../change/judgement.ts";
 import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
+import { allWithRole } from "../../openshift/host/change-hosts.ts";
 import { type ClockDifference, isReachable } from "../../openshift/host/facts.ts";
-import { allWithRole } from "../../openshift/host/roles.ts";
 import { Refusal } from "../../text/refusal.ts";
 
 /**

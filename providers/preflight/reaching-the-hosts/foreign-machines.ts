@@ -2,8 +2,14 @@
 import { hasMember, stayingEtcd } from "../../change/members.ts";
 import { isLeavingNode, leavingNodeNames } from "../../change/nodes.ts";
 import type { Change, RememberedHosts, World } from "../../change/world.ts";
+import {
+  leavesAs,
+  leavingHosts,
+  leavingNodes,
+  retiredNodeBindings,
+  retiringHosts,
+} from "../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
-import { hasRole, retiringHosts } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
@@ -29,10 +35,10 @@ interface MachineQuestion {
 
 function whyForeign(name: string, facts: MasterFacts, { world, change, known }: MachineQuestion): string | undefined {
   if (isLeavingNode(name, change)) return whyOtherNodeMachine(name, facts, world, change);
-  const address = change.leaves[name]?.address ?? name;
+  const address = leavingHosts(change)[name]?.address ?? name;
   const other = differingMachine(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
-  if (!hasRole(change.leaves, name, "master")) {
+  if (!leavesAs(name, change, "master")) {
     // a removed member is never healthy
     const isOthers =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
@@ -64,13 +70,13 @@ function whyOtherNodeMachine(
   world: World,
   change: Change,
 ): string | undefined {
-  const at = `at ${change.leavingNodes?.[name]?.address ?? name} answers another machine`;
-  const other = differingMachine(identity.machineId, change.nodesOut?.[name]?.machine);
+  const at = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
+  const other = differingMachine(identity.machineId, retiredNodeBindings(change)[name]?.machine);
   if (other !== undefined) return `${at}: ${other}`;
   // clones of one image share their machine id
   const called = nodesCalledLike(identity, world);
   const isAnother = called.length > 0 && !called.some((node) => node.name === name);
-  return isAnother && change.nodesOut?.[name]?.node !== undefined
+  return isAnother && retiredNodeBindings(change)[name]?.node !== undefined
     ? `${at}: it calls itself ${escapeControls(identity.hostname)}`
     : undefined;
 }

@@ -3,16 +3,25 @@ import { type PreflightCheck, trueUnlessRefused } from "../../change/judgement.t
 import { memberOfHost, stayingEtcd } from "../../change/members.ts";
 import { isLeftInCluster } from "../../change/planner.ts";
 import { type Change, type World, isAcceptedGone } from "../../change/world.ts";
+import { withLeaving } from "../../openshift/host/change-edits.ts";
+import {
+  leavesAs,
+  leavingHosts,
+  retiringHosts,
+  stayingAs,
+  stayingMasters,
+  staysAs,
+} from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { etcdUnit, masterPaths } from "../../openshift/host/paths.ts";
-import { asMasters, hasRole, retiringHosts, stayingMasters, withRole } from "../../openshift/host/roles.ts";
+import { asMasters } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { brokenHosts, orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
-  refusals: Object.keys(withRole(change.stays, "master", "etcd")).flatMap((name) => [
+  refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
     ...refuseStayingHost(name, world, change, before),
   ]),
   passing: stayingMasters(change).flatMap((name) => {
@@ -36,7 +45,7 @@ function* refuseStayingHost(
   before: HostAddresses | undefined,
 ): Generator<Refusal> {
   const facts = world.hosts[name];
-  const isMaster = hasRole(change.stays, name, "master");
+  const isMaster = staysAs(name, change, "master");
   if (!isReachable(facts)) {
     const { text, risks } = isMaster ? { text: "", risks: [] } : orWithoutMember(name, world, change);
     yield new Refusal(
@@ -46,7 +55,7 @@ function* refuseStayingHost(
     );
     return;
   }
-  if (hasRole(change.stays, name, "etcd")) yield* refuseIllMember(name, world, change, before);
+  if (staysAs(name, change, "etcd")) yield* refuseIllMember(name, world, change, before);
   for (const why of facts.unreadable)
     yield new Refusal("file-unreadable", `${name}: ${why}, so it cannot be edited`, { about: `${name} ${why}` });
   if (isMaster && facts.files.masterConfig === undefined)
@@ -61,7 +70,7 @@ function* refuseStayingHost(
 /** Two names with one machine id. Of two staying hosts, the first in the alphabet reports the pair. */
 function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
   const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
-  const staying = withRole(change.stays, "master", "etcd");
+  const staying = stayingAs(change, "master", "etcd");
   return Object.entries(world.hosts).flatMap(([other, facts]) => {
     const isPair = other !== name && (other > name || !(other in staying));
     if (!isPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
@@ -87,7 +96,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
       notes.push(
         `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
       );
-    else if (!hasRole(change.leaves, name, "master"))
+    else if (!leavesAs(name, change, "master"))
       notes.push(
         `${name} is no member of etcd any more and cannot be reached (${why}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
       );
@@ -99,11 +108,11 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
 export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
-  if (!hasRole(change.leaves, name, "node")) return isMember;
+  if (!leavesAs(name, change, "node")) return isMember;
   const isNode = !isReachable(world.cluster) || world.cluster.nodes.some((node) => node.name === name);
   if (isMember || isNode) return true;
-  const address = change.leaves[name]?.address ?? name;
-  return name in (before ?? {}) && isLeftInCluster(world, { ...change, leaves: asMasters({ [name]: address }) });
+  const address = leavingHosts(change)[name]?.address ?? name;
+  return name in (before ?? {}) && isLeftInCluster(world, withLeaving(change, asMasters({ [name]: address })));
 }
 
 /** One cause, such as the key or the link, keeps all hosts silent; any other refusal would follow from it. */

@@ -3,9 +3,17 @@ import { possibleNodes } from "../../change/host-names.ts";
 import type { Change, World } from "../../change/world.ts";
 import type { ClusterFacts } from "../../openshift/cluster/facts.ts";
 import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
+import {
+  allWithRole,
+  leavingHosts,
+  logInsOf,
+  stayingAs,
+  stayingHosts,
+  staysAs,
+} from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
 import { nodeNameOf } from "../../openshift/host/identity.ts";
-import { addressesOf, allWithRole, hasRole, withRole } from "../../openshift/host/roles.ts";
+import { addressesOf } from "../../openshift/host/roles.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 
@@ -17,9 +25,9 @@ const nodeAddressOf = ({ nodes }: ClusterFacts, name: string): string =>
 
 /** The answering host has the name of another declared host or Node: each would get the other's steps. */
 export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change): Refusal[] {
-  const { stays, leaves, settings } = change;
+  const { settings } = change;
   const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
-  const all = Object.keys({ ...stays, ...leaves, ...settings.loadBalancers });
+  const all = Object.keys({ ...stayingHosts(change), ...leavingHosts(change), ...settings.loadBalancers });
   return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
@@ -31,7 +39,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
       (candidate) => candidate !== name && fits(candidate),
     );
     if (other === undefined) return [];
-    const at = change.logIns?.[name]?.sshAddress ?? address;
+    const at = logInsOf(change)[name]?.sshAddress ?? address;
     return new Refusal(
       "addresses-mixed-up",
       `the host that answers for ${name} at ${at} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
@@ -58,14 +66,14 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
 /** A declared address belongs to another Node, or a leaving host's Node has a name that the state never learnt. */
 export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
   if (!isReachable(cluster)) return [];
-  const { stays, leaves } = change;
-  const unlearnt = Object.entries(addressesOf(leaves)).flatMap(([name, address]) => {
+
+  const unlearnt = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
     const node = cluster.nodes.find(
       (candidate) => candidate.address !== undefined && isSameAddress(candidate.address, address),
     );
     const isKnown =
       node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
-    if (isKnown || hasRole(stays, node.name, "master", "node")) return [];
+    if (isKnown || staysAs(node.name, change, "master", "node")) return [];
     return new Refusal(
       "node-name-unlearnt",
       `${name} leaves, and the cluster has its address, ${address}, under another name, ${escapeControls(node.name)}: put its line back and run \`pulumi up\`, which learns that name; then delete the line again`,
@@ -89,12 +97,12 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
 }
 
 /** The cluster does not know the declared address, and that master serves at another: an SSH network, or a typo. */
-export function refuseUnknownAddresses({ cluster }: World, { stays }: Change): Refusal[] {
+export function refuseUnknownAddresses({ cluster }: World, change: Change): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { nodes, endpoints } = cluster;
   const isServed = (address: string): boolean =>
     endpoints.addresses.some((endpoint) => isSameAddress(endpoint, address));
-  return Object.entries(withRole(stays, "master")).flatMap(([name, declared]) => {
+  return Object.entries(stayingAs(change, "master")).flatMap(([name, declared]) => {
     const nodeAddress =
       nodes.find((node) => node.name === name)?.addresses?.find(isServed) ?? nodeAddressOf(cluster, name);
     const isKnown =

@@ -7,10 +7,10 @@ import { z } from "zod";
 import type { Change, World } from "../../change/world.ts";
 import { apiThroughBalancer } from "../../openshift/haproxy/switch.ts";
 import { bracketed, canonicalAddress } from "../../openshift/host/addresses.ts";
+import { leavingMasters, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
 import { identityOf, usualApiPort } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
-import { leavingMasters, stayingMasters } from "../../openshift/host/roles.ts";
 import { apiCertificatePath } from "../../openshift/master/certificates.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import type { ApiUrl } from "./places.ts";
@@ -48,7 +48,7 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
     ...declaredUrls(world, change),
   ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
   const isProved = (host: string) =>
-    masters.length > 0 && !isLeaving(host, world, change) && masters.every((master) => isShown(host, master));
+    masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => isShown(host, master));
   const proved = candidates.filter((url) => isProved(hostIn(url)));
   const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
   const best = proved.find((url) => !masterNames.has(canonicalAddress(hostIn(url)))) ?? proved[0];
@@ -88,7 +88,7 @@ const namesOf = (name: string, change: Change): string[] =>
   [name, ...identityOf(name, change).addresses].map(canonicalAddress);
 
 /** By its name or address, or by a name that leads there alone. */
-function isLeaving(host: string, { leftovers }: World, change: Change): boolean {
+function isLeavingHost(host: string, { leftovers }: World, change: Change): boolean {
   const leavingNames = new Set(leavingMasters(change).flatMap((name) => namesOf(name, change)));
   const resolved = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
     isReachable(facts) ? (facts.api ?? []) : [],

@@ -12,6 +12,8 @@ import {
   balancerProbeOptions,
   portOfApi,
 } from "../../../providers/openshift/haproxy/probe.ts";
+import { withLeaving, withStaying } from "../../../providers/openshift/host/change-edits.ts";
+import { stayingHosts } from "../../../providers/openshift/host/change-hosts.ts";
 import { answerParts } from "../../../providers/openshift/host/framed-answers.ts";
 import { asMasters } from "../../../providers/openshift/host/roles.ts";
 import { changeWithout, master } from "../../change/world.ts";
@@ -102,11 +104,16 @@ describe("the script", () => {
     const change = changeWithout(4, [3]);
     const entry = change.settings.loadBalancers["lb-0.example.com"];
     assert.ok(entry?.kind === "haproxy");
-    const { names, ...rest } = balancerProbeOptions(entry, {
-      ...change,
-      stays: { ...change.stays, ...asMasters({ [master(0)]: "m0.example.com", [master(1)]: "fd00::1" }) },
-      leaves: asMasters({ [master(3)]: "m3.example.com" }),
-    });
+    const { names, ...rest } = balancerProbeOptions(
+      entry,
+      withLeaving(
+        withStaying(change, {
+          ...stayingHosts(change),
+          ...asMasters({ [master(0)]: "m0.example.com", [master(1)]: "fd00::1" }),
+        }),
+        asMasters({ [master(3)]: "m3.example.com" }),
+      ),
+    );
     assert.deepEqual([...names].sort(), ["m0.example.com", "m3.example.com"]);
     assert.deepEqual({ ...rest, names: [] }, asked);
   });

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { planInventory } from "../../../providers/ansible-inventory/plan.ts";
 import { renderSteps } from "../../../providers/change/show.ts";
 import type { World } from "../../../providers/change/world.ts";
-import { withRole } from "../../../providers/openshift/host/roles.ts";
+import { stayingAs } from "../../../providers/openshift/host/change-hosts.ts";
 import { type FirstOfGroup, editInventories } from "../../../providers/openshift/inventory/edit.ts";
 import { surplusCopies } from "../../../providers/openshift/inventory/facts.ts";
 import {
@@ -154,7 +154,7 @@ describe("AnsibleInventory of a folder", () => {
   };
   it("variables of a host that leaves are told, and moved only when asked", () => {
     const messageFrom = (wanted: typeof change) =>
-      judge(beside, wanted, withRole(change.stays, "master")).notes.filter((note) => /_vars/.test(note));
+      judge(beside, wanted, stayingAs(change, "master")).notes.filter((note) => /_vars/.test(note));
     const inventory = { ...change.settings.inventory, moveHostVars: true };
     const asked = { ...change, settings: { ...change.settings, inventory } };
     const names =
@@ -184,5 +184,5 @@ describe("AnsibleInventory of a folder", () => {
     );
   });
   it("its masters are found in whichever file", () =>
-    assert.deepEqual(judge(folder, change, withRole(change.stays, "master")).refusals, []));
+    assert.deepEqual(judge(folder, change, stayingAs(change, "master")).refusals, []));
 });

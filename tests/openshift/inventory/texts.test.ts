@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { Session } from "node:inspector";
 import { describe, it } from "node:test";
 import { ansibleInventory } from "../../../providers/ansible-inventory/resource.ts";
+import { stayingAs } from "../../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../../providers/openshift/host/facts.ts";
-import { withRole } from "../../../providers/openshift/host/roles.ts";
 import { inventoryFacts, withGitFacts } from "../../../providers/openshift/inventory/facts.ts";
 import { inventoryGroups } from "../../../providers/openshift/inventory/files.ts";
 import { InventoryTexts } from "../../../providers/openshift/inventory/texts.ts";
@@ -49,7 +49,7 @@ describe("the texts of an inventory", () => {
     it(`of ${what} are parsed once as they are and once as edited, by all checks together, and not again for the plan`, () => {
       const inventory = { texts: new InventoryTexts(files.map(([path, text]) => fileFactsOf(path, text))) };
       const checked = parsedDuring(() => {
-        assert.deepEqual(judge({ ...world, inventory }, change, withRole(change.stays, "master")).refusals, []);
+        assert.deepEqual(judge({ ...world, inventory }, change, stayingAs(change, "master")).refusals, []);
       });
       assert.equal(checked, 2 * files.length);
       const inGit = withGitFacts(

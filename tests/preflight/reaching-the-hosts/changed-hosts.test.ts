@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, RememberedHosts, World } from "../../../providers/change/world.ts";
+import { isLeaving } from "../../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../../providers/openshift/host/facts.ts";
 import { type LastUp, currentIdentities, identitiesToKeep } from "../../../providers/preflight/host-identities.ts";
 import { checkChangedHosts } from "../../../providers/preflight/reaching-the-hosts/changed-hosts.ts";
@@ -38,8 +39,8 @@ const replaced = (n: number): World =>
   withEtcd(world, ({ members }) => ({
     members: members.map((member) => (member.id === memberIdOf(n) ? { ...member, id: "1122334455667788" } : member)),
   }));
-const withRisks = ({ leaves }: Change, ...risks: readonly string[]): Change =>
-  changeWithout(4, m3 in leaves ? [3] : [], risks);
+const withRisks = (change: Change, ...risks: readonly string[]): Change =>
+  changeWithout(4, isLeaving(m3, change) ? [3] : [], risks);
 const refusals = (state: World, asked: Change, was: RememberedHosts = known) =>
   judge(state, asked, mastersOf(4), was).refusals;
 

@@ -9,9 +9,9 @@ import { missingMasters } from "../../../ansible-inventory/plan-return.ts";
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
 import { canonicalAddress } from "../../../openshift/host/addresses.ts";
+import { stayingAs } from "../../../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../../openshift/host/facts.ts";
 import { masterPaths } from "../../../openshift/host/paths.ts";
-import { withRole } from "../../../openshift/host/roles.ts";
 import { isAddress, isHostName } from "../../../settings.ts";
 import { escapeControls } from "../../../text/quote.ts";
 import type { RefusalCode } from "../../../text/refusal-codes.ts";
@@ -60,7 +60,7 @@ export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => a
 /** The undeclared masters that can be looked at: those with a name and one address. */
 export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
-    undeclaredHosts(world, change, withRole(change.stays, "master"))
+    undeclaredHosts(world, change, stayingAs(change, "master"))
       .filter(
         (undeclared) =>
           isNamedMaster(undeclared) && !isSeenIn(undeclared, "new") && whyUnclear(undeclared, change) === undefined,
@@ -78,7 +78,7 @@ export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
 
 /** Judges undeclared masters and mere mentions; an undeclared member alone is refused by the check of members. */
 export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
-  undeclaredHosts(world, change, withRole(change.stays, "master")).flatMap(
+  undeclaredHosts(world, change, stayingAs(change, "master")).flatMap(
     (undeclared) => judgeUndeclaredHost(undeclared, world, change) ?? [],
   );
 

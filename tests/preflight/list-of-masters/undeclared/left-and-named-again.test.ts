@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Change, World } from "../../../../providers/change/world.ts";
+import { withRetired } from "../../../../providers/openshift/host/change-edits.ts";
 import {
   changeWithout,
   healthyWorld,
@@ -20,7 +21,7 @@ import {
 import { judgeInTexts as judge } from "../../judged.ts";
 
 const m3 = master(3);
-const change: Change = { ...changeWithout(3, []), retired: { [m3]: masterAddress(3) } };
+const change: Change = withRetired(changeWithout(3, []), { [m3]: masterAddress(3) });
 const judgedAgain = (world: World, asked = change) => {
   const { refusals, notes } = judge(world, asked, mastersOf(3));
   return { refusals, notes: notes.filter((note) => note.startsWith(m3)) };

@@ -6,8 +6,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KeptFile, UndeclaredFacts } from "../../../../providers/change/undeclared-facts.ts";
 import type { Change, Planner, World } from "../../../../providers/change/world.ts";
+import { withLeaving } from "../../../../providers/openshift/host/change-edits.ts";
+import { leavingHosts, stayingAs } from "../../../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../../../providers/openshift/host/facts.ts";
-import { addressesOf, asMasters, withRole } from "../../../../providers/openshift/host/roles.ts";
+import { addressesOf, asMasters } from "../../../../providers/openshift/host/roles.ts";
 import {
   halfRetiredHosts,
   judgeUndeclared,
@@ -108,7 +110,7 @@ const adopted = (done: readonly string[], from?: World): World => seenBy(after4(
 /** The first `up`: whoever leaves by it, and the whole chain for them. */
 function runUp(world: World, change: Change): { world: World; change: Change; refusals: readonly string[] } {
   const found = halfRetiredHosts(world, change);
-  const asked = { ...change, leaves: asMasters(found) };
+  const asked = withLeaving(change, asMasters(found));
   const state = Object.keys(found).length === 0 ? world : leaving(world);
   const { refusals, passing } = judge(state, asked, undefined);
   if (refusals.length + passing.length > 0) return { world, change: asked, refusals: [...refusals, ...passing] };
@@ -164,7 +166,7 @@ describe("every set of places that it is gone from", () => {
           assert.equal(ended.world, world, why);
         } else if (verdict?.says === "leaves") {
           assert.deepEqual(ended.refusals, [], why);
-          assert.deepEqual(addressesOf(ended.change.leaves), { [m3]: masterAddress(3) }, why);
+          assert.deepEqual(addressesOf(leavingHosts(ended.change)), { [m3]: masterAddress(3) }, why);
           assert.deepEqual(shown(ended.world), undisturbed, why);
         } else assert.equal(ended.world, world, why);
         if (verdict?.says === "refused") assert.deepEqual(ended.refusals, [verdict.text], why);
@@ -185,7 +187,7 @@ describe("every set of places that it is gone from", () => {
     });
   for (const n of chainParts.keys())
     it(`the adoption is killed before ${chainParts[n] ?? ""}, over and over: the next one goes on`, () => {
-      const asked = { ...adoption(), leaves: asMasters({ [m3]: masterAddress(3) }) };
+      const asked = withLeaving(adoption(), asMasters({ [m3]: masterAddress(3) }));
       let world = after4([pool0]);
       for (const [at, part] of chainParts.entries()) {
         if (at === n) break;
@@ -202,7 +204,7 @@ describe("what preview says", () => {
     assert.deepEqual(undeclaredToVisit(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
       leaving(world),
-      { ...adoption(), leaves: asMasters(halfRetiredHosts(world, adoption())) },
+      withLeaving(adoption(), asMasters(halfRetiredHosts(world, adoption()))),
       undefined,
     );
     assert.equal(
@@ -245,7 +247,7 @@ describe("a master that was forgotten is never retired, whatever its state", () 
     const verdict = only(seenBy({ world, kept }));
     assert.equal(verdict.says, "refused", verdict.text);
     assert.match(verdict.text, sentence);
-    assert.deepEqual(runUp(seenBy({ world, kept }), adoption()).change.leaves, {});
+    assert.deepEqual(leavingHosts(runUp(seenBy({ world, kept }), adoption()).change), {});
   };
   const cordoned = withCluster(whole, ({ nodes }) => ({
     nodes: nodes.map((node) => (node.name === m3 ? { ...node, unschedulable: true } : node)),
@@ -346,7 +348,7 @@ describe("one that cannot be reached", () => {
         /cannot be reached \(.*handshake\).*: declare it, as .*; or, .* acknowledge `host-gone:master-3\.example\.com`/,
       );
       const ended = runUp(dead(done), gone);
-      assert.deepEqual([ended.refusals, addressesOf(ended.change.leaves)], [[], { [m3]: masterAddress(3) }]);
+      assert.deepEqual([ended.refusals, addressesOf(leavingHosts(ended.change))], [[], { [m3]: masterAddress(3) }]);
       assert.ok(isReachable(ended.world.cluster));
       assert.ok(!ended.world.cluster.nodes.some(({ name }) => name === m3));
     });
@@ -525,7 +527,7 @@ describe("who it is", () => {
 });
 
 describe("a state that does not know it", () => {
-  const before = withRole(changeWithout(3, []).stays, "master");
+  const before = stayingAs(changeWithout(3, []), "master");
   it("tells how it can be finished, and leaves it", () => {
     const { world } = after4(["Controllers", pool0, pool1, "NodeDrain", "StaticPods"]);
     const { notes, refusals } = judge(seenBy({ world, kept: {} }), adoption(), before);

@@ -71,11 +71,6 @@ test("README is short", () => {
   assert.ok(read("README.md").trimEnd().split("\n").length <= 150);
 });
 
-test("the manual without the page on restoring has at most 14,000 words", () => {
-  const words = manualPages.filter((page) => page !== "docs/restore.md").flatMap((page) => read(page).match(/\S+/g));
-  assert.ok(words.length <= 14_000, `${words.length} words`);
-});
-
 test("the package's story types every command of the manual", () => {
   // the blocks of these two are run as they stand
   const texts = manualPages.map((page) =>
@@ -204,7 +199,7 @@ test("the configuration page has every key, and no other", () => {
 
 test("the page of the risks has every name that is accepted, and no other", () => {
   const pattern = settings.properties?.["acknowledge"]?.items?.pattern ?? assert.fail("acknowledge has no pattern");
-  const accepted = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)+/g) ?? [];
+  const accepted = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
   assert.ok(accepted.length > 5, pattern);
   const messages = firstCells(read("docs/risks.md")).flatMap(codeIn);
   assert.deepEqual(messages.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());

@@ -9,7 +9,7 @@ import { textOf } from "../../simulator/model/machine.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { assertNoAction, assertNoUpdate, masterName, nodeName, quickUp, refusalOfUp } from "../simulation/support.ts";
-import { afterArrival, beforeArrival, ledgerOf, operationOf, withFinishedFiles } from "./stories.ts";
+import { afterArrival, beforeArrival, preflightLedger, operationOf, withFinishedFiles } from "./stories.ts";
 
 const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
 
@@ -75,9 +75,9 @@ describe("a missing or older file refuses nothing", () => {
 describe("a forged file", () => {
   it("opens no operation and changes no identity", async () => {
     const stack = await adoptedStack();
-    const before = ledgerOf(stack);
+    const before = preflightLedger(stack);
     await assertNoUpdate(withFinishedFiles(stack, ["20260101-120000-abcdef-12345678", "x+follow-up", m3, "__proto__"]));
-    assert.deepEqual(ledgerOf(stack), before);
+    assert.deepEqual(preflightLedger(stack), before);
   });
 
   it("does not open a finished return again by a follow-up", async () => {
@@ -120,7 +120,7 @@ describe("an operation that left a node behind", () => {
       assert.equal(textOf(node, masterPaths.flanneld).includes(m3), kind !== "retirement");
       await assertNoUpdate(stack);
 
-      const states = listOperations(ledgerOf(stack)).map(({ operation }) => operation.state);
+      const states = listOperations(preflightLedger(stack)).map(({ operation }) => operation.state);
       assert.match(states.join(" "), /^(?:done|ended)$/);
     });
 

@@ -8,7 +8,7 @@ import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFirstRelease, asFormat2 } from "../../simulator/released-state.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { assertNoAction, assertNoUpdate, masterName, quickUp, refusalOfUp } from "../simulation/support.ts";
-import { ledgerOf } from "./stories.ts";
+import { preflightLedger } from "./stories.ts";
 
 const lines = { masters: { a: "10.0.0.1", b: "10.0.0.2" }, etcdHosts: { e: "10.0.0.5" } };
 const parse = (properties: Record<string, unknown>): Ledger => parseLedger(properties, lines);
@@ -158,7 +158,8 @@ describe("a stack", () => {
     it(`of format ${format} keeps its identities, and the upgrade changes nothing`, async () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(masterName(3)));
-      const idsOf = () => mapValues(fieldOf(ledgerOf(stack), "identity"), ({ machine, member }) => [machine, member]);
+      const idsOf = () =>
+        mapValues(fieldOf(preflightLedger(stack), "identity"), ({ machine, member }) => [machine, member]);
       const before = idsOf();
       stack.state = asOlder(stack.state);
       assert.deepEqual(idsOf(), before);

@@ -16,7 +16,7 @@ const retire =
   (name: string): Edit =>
   (stack) =>
     stack.deleteLine(name);
-const removeMember =
+const setEtcdFalse =
   (name: string): Edit =>
   (stack) =>
     stack.putLine(name, { etcd: false });
@@ -37,9 +37,9 @@ const starts = {
   "five masters": [],
   "one retired": [retire(m4)],
   "two retired": [retire(m3), retire(m4)],
-  "one without a member": [removeMember(m4)],
-  "two without a member": [removeMember(m3), removeMember(m4)],
-  "one of each": [removeMember(m3), retire(m4)],
+  "one without a member": [setEtcdFalse(m4)],
+  "two without a member": [setEtcdFalse(m3), setEtcdFalse(m4)],
+  "one of each": [setEtcdFalse(m3), retire(m4)],
 } satisfies Record<string, Edit[]>;
 
 const startWith = (start: keyof typeof starts): Promise<Stack> =>
@@ -102,7 +102,7 @@ const lose =
 const conflicts: Readonly<Record<string, Conflict>> = {
   "two returns": postponed(returnCode, "two retired", declare(m3), declare(m4)),
   "a return and a retirement": postponed(returnCode, "one retired", declare(m4), retire(m3)),
-  "a return and a member's removal": postponed(returnCode, "one retired", declare(m4), removeMember(m3)),
+  "a return and a member's removal": postponed(returnCode, "one retired", declare(m4), setEtcdFalse(m3)),
   "a return and a rejoin": postponed(returnCode, "one of each", declare(m4), declare(m3)),
   "a return and a replacement": postponed(returnCode, "one retired", declare(m4), replace(m2)),
   "a return and a node's retirement": postponed(nodeCode, "one retired", declare(m4), retire(node1)),

@@ -8,11 +8,11 @@ import type { Stack } from "../../simulator/stack.ts";
 import { masterName, quickUp } from "../simulation/support.ts";
 
 /** The ledger in Preflight's stored inputs. */
-export const ledgerOf = ({ state }: Stack): Ledger =>
+export const preflightLedger = ({ state }: Stack): Ledger =>
   storedLedger({ list: "masters" }, unhideProperties(state.resources["Preflight"]?.inputs ?? {}));
 
 export const operationOf = (stack: Stack, name: string, role: OperationRole = "master"): Operation =>
-  ledgerOf(stack).hosts[name]?.operations?.[role] ?? assert.fail(`${name} has no operation on its role ${role}`);
+  preflightLedger(stack).hosts[name]?.operations?.[role] ?? assert.fail(`${name} has no operation on its role ${role}`);
 
 /** The next `up` restores master-3, or joins its member again. */
 export const beforeArrival = (kind: "return" | "rejoin"): Promise<Stack> =>

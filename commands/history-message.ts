@@ -52,6 +52,7 @@ function listsIn(configured: unknown): Settings {
     ...(Object.fromEntries(lists) as object),
     loadBalancers: Object.fromEntries(Object.entries(balancers.data ?? {}).filter(([, { address }]) => address)),
     retireNodes: all["openshift-masters:retireNodes"]?.value === "true",
+    inventory: {},
   });
 }
 

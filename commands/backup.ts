@@ -1,6 +1,7 @@
 /** `backup`: takes a fresh set of the declared hosts, and changes nothing else. It needs neither pulumi nor its state. */
 import { parseArgs } from "node:util";
 import { pruneStep } from "../providers/archive/retention.ts";
+import { changeBasis } from "../providers/chain.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { Change, World } from "../providers/change/world.ts";
 import { planSnapshot } from "../providers/etcd-snapshot/plan.ts";
@@ -77,7 +78,7 @@ async function takeSet(session: Session, say: (text: string) => void): Promise<{
 }
 
 async function lookAtDeclared(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {
-  const { world, change } = await session.look(changeOf(emptyLedger, session.settings));
+  const { world, change } = await session.look(changeOf(emptyLedger, changeBasis(session.settings)));
   return { world, ...hostsInService(world, change) };
 }
 

@@ -8,8 +8,8 @@ import {
   listOperations,
 } from "../providers/ledger/ledger.ts";
 import { parseLedger } from "../providers/ledger/parse.ts";
-import { type Request, requestsOf } from "../providers/ledger/requests.ts";
-import { addressesOfInput } from "../providers/lifecycle/inputs.ts";
+import { type RequestedOperation, requestsOf } from "../providers/ledger/requests.ts";
+import { addressesOfInput } from "../providers/change/inputs.ts";
 import { type Settings, checkSettings } from "../providers/settings.ts";
 import { firstOfList } from "../providers/text/quote.ts";
 
@@ -35,7 +35,7 @@ const stateSchema = z.object({
 export async function historyMessage(ask: PulumiQuestion, config: readonly string[]): Promise<string> {
   const [state, configured] = await Promise.all([ask("stack", "export"), ask("config", "--json", ...config)]);
   const [first, last] = ["Preflight", "RetirementReport"].map((type) => ledgerOf(type, state));
-  return describeRun(first, last, listsIn(configured));
+  return describeRequests(first, last, listsIn(configured));
 }
 
 /** Only the keys that decide about hosts. The others may be secrets, which pulumi does not print. */
@@ -68,14 +68,14 @@ function ledgerOf(type: string, state: unknown): Ledger | undefined {
   });
 }
 
-function kindOf({ role, operation }: ListedOperation): Request["kind"] {
+function kindOf({ role, operation }: ListedOperation): RequestedOperation["kind"] {
   if (role === "node") return "retire node";
   if (role === "etcd") return operation.direction === "out" ? "remove member" : "rejoin";
   if (operation.direction === "out") return "retire";
   return !isReturn(operation) ? "adopt" : operation.source === "archive" ? "replace" : "return";
 }
 
-const phrases: Readonly<Record<Request["kind"], (names: readonly string[]) => string>> = {
+const phrases: Readonly<Record<RequestedOperation["kind"], (names: readonly string[]) => string>> = {
   adopt: (names) => `adopt ${names.join(", ")}`,
   return: (names) => `bring back ${names.join(", ")}`,
   replace: (names) => `keep the masters, with a new machine for ${names.join(", ")}`,
@@ -90,7 +90,7 @@ const phrases: Readonly<Record<Request["kind"], (names: readonly string[]) => st
  * @param first Preflight's ledger
  * @param last that of the last resource, which has only the operations that a run has taken to their end
  */
-export function describeRun(first: Ledger | undefined, last: Ledger | undefined, settings: Settings): string {
+export function describeRequests(first: Ledger | undefined, last: Ledger | undefined, settings: Settings): string {
   const count = Object.keys(settings.masters).length;
   if (first === undefined || last === undefined) return `adopt ${count} ${count === 1 ? "master" : "masters"}`;
   const requests = requestsOf(first, settings);
@@ -104,7 +104,7 @@ export function describeRun(first: Ledger | undefined, last: Ledger | undefined,
       ({ name, role }) =>
         !requests.some((request) => request.name === name) && !(role === "node" && name in settings.nodes),
     )
-    .map((listed): Request => ({ name: listed.name, kind: kindOf(listed) }));
+    .map((listed): RequestedOperation => ({ name: listed.name, kind: kindOf(listed) }));
   const parts = Object.entries(phrases).flatMap(([kind, phrase]) => {
     const names = [...requests, ...resumed].flatMap((request) => (request.kind === kind ? [request.name] : []));
     return names.length === 0 ? [] : phrase(names.toSorted());

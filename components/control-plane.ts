@@ -2,7 +2,7 @@
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import type { resourceChain } from "../providers/chain.ts";
-import { resourceLabel } from "../providers/lifecycle/inputs.ts";
+import { resourceLabel } from "../providers/change/inputs.ts";
 import { waitingOrder } from "../providers/lifecycle/declared-resources.ts";
 import { loadBalancerPool } from "../providers/load-balancer-pool/resource.ts";
 import { withPort } from "../providers/openshift/host/addresses.ts";

@@ -3,7 +3,7 @@ import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
 import { type StepAction, type StepActions, applyEdit, hostOfChange } from "./change/apply-context.ts";
 import { changeToPlan } from "./change/declared-hosts.ts";
-import type { RemovalPlan } from "./change/world.ts";
+import type { Change, RemovalPlan } from "./change/world.ts";
 import { controllers } from "./controllers/resource.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
@@ -62,3 +62,9 @@ export const removalPlansFor = (settings: Settings): RemovalPlan[] =>
       plan: (world, change) => removal.plan(world, changeToPlan(kind, change)),
     })),
   );
+
+/** What every change under these settings starts from. */
+export const changeBasis = (settings: Settings): Pick<Change, "settings" | "removals"> => ({
+  settings,
+  removals: removalPlansFor(settings),
+});

@@ -5,7 +5,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { Step } from "../providers/change/step.ts";
 import { filterKeys } from "../providers/collections.ts";
-import { resourceLabel } from "../providers/lifecycle/inputs.ts";
+import { resourceLabel } from "../providers/change/inputs.ts";
 import { type DeclaredResource, declaredResources, waitingOrder } from "../providers/lifecycle/declared-resources.ts";
 import { engineProvider } from "../providers/lifecycle/provider.ts";
 import type { Inputs, Outputs } from "../providers/lifecycle/resource-definition.ts";

@@ -171,7 +171,8 @@ export class Stack {
     this.state = done.state;
     const { steps, stoppedAt, isKilled } = interrupter;
     const succeeded = done.refusal === "" && done.error === "" && !isKilled;
-    if (succeeded && options.targets === undefined) auditor.afterSuccess();
+    const isAdoptionPutOff = /again\s+afterwards:\s+it\s+adds/.test(`${shown?.page ?? ""} ${done.page}`);
+    if (succeeded && options.targets === undefined && !isAdoptionPutOff) auditor.afterSuccess();
     return {
       ...done,
       plan: shown?.page ?? "",

@@ -1,6 +1,7 @@
 /** How a cluster stands, and which of its masters could be retired now. */
 import { z } from "zod";
 import { lastDrillsSchema } from "../../providers/backup-drill/look-drills.ts";
+import { changeBasis } from "../../providers/chain.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { filterKeys } from "../../providers/collections.ts";
@@ -60,7 +61,7 @@ export type RetirementAnswer = z.infer<typeof answerSchema>;
 export function retirementOf(name: string, settings: Settings): Change {
   const masters = filterKeys(settings.masters, (other) => other !== name);
   const leaving = filterKeys(addressesOf(settings.masters), (other) => other === name);
-  return changeOf(withRetirements(emptyLedger, leaving), { ...settings, masters });
+  return changeOf(withRetirements(emptyLedger, leaving), changeBasis({ ...settings, masters }));
 }
 
 /** Could this master be retired? It is judged again with its risks accepted: what is left has to be mended. */

@@ -2,9 +2,9 @@
 import { nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { leavingHostNames, stayingHosts } from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, fileWithText, isReachable } from "../openshift/host/facts.ts";
-import type { HostIdentity } from "../openshift/host/identity.ts";
 import type { EditedInventories, FileEdit } from "../openshift/inventory/edit.ts";
 import {
   type InventoryFacts,

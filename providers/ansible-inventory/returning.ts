@@ -1,15 +1,17 @@
 /** The masters that the inventory lacks, and its texts with their lines from the kept copies. */
 import type { Change } from "../change/world.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import {
   type KnownHosts,
   rejoiningMasters,
   returningHosts,
   returningMasters,
+  stayingAs,
   stayingMasters,
   staysAs,
 } from "../openshift/host/change-hosts.ts";
 import { fileWithText } from "../openshift/host/facts.ts";
-import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import { hasRole, withRole } from "../openshift/host/roles.ts";
 import { type FirstOfGroup, restoreNames } from "../openshift/inventory/edit.ts";
 import type { InventoryFileFacts } from "../openshift/inventory/facts.ts";
@@ -58,7 +60,10 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
     );
     return [...new Set(names)].filter((name) => !listed.includes(name)).map((name) => ({ name, group }));
   };
-  const members = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
+  const halfBack = Object.keys(stayingAs(change, "etcd")).filter(
+    (name) => change.hosts[name]?.operations?.adoption?.after === "return",
+  );
+  const members = [...rejoiningMasters(change), ...halfBack, ...Object.keys(withRole(returningHosts(change), "etcd"))];
   return [
     ...lacking("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
     ...lacking(

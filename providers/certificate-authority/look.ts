@@ -2,7 +2,7 @@
 import type { LookAccess } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
-import { isBackedUpAfterHandOver } from "../master-backup/apply.ts";
+import { isBackedUpAfterHandOver } from "../master-backup/after-hand-over.ts";
 import { stayingHosts } from "../openshift/host/change-hosts.ts";
 import { newHoldersOf } from "./plan-backup.ts";
 

@@ -4,7 +4,7 @@ import type { StepContext } from "../lifecycle/session.ts";
 import { clusterFacts, type ClusterFacts } from "../openshift/cluster/facts.ts";
 import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
-import { leavingHosts, leavingNodes, returningHosts, stayingHosts } from "../openshift/host/change-hosts.ts";
+import { addressInChange } from "../openshift/host/change-hosts.ts";
 import type { FileReplacement } from "../openshift/host/facts.ts";
 import { nodeNames } from "../openshift/host/identity.ts";
 import { encodeLike, originalBytes, replaceFile } from "../remote/host/files.ts";
@@ -20,14 +20,8 @@ export type { StepContext };
 
 /** A host of the change by its name, wherever it is declared. */
 export function hostOfChange(context: StepContext, name: string): RemoteHost {
-  const { settings } = context.change;
-  const address =
-    (
-      leavingHosts(context.change)[name] ??
-      stayingHosts(context.change)[name] ??
-      returningHosts(context.change)[name] ??
-      leavingNodes(context.change)[name]
-    )?.address ?? (settings.inventory.host === name ? settings.inventory.address : undefined);
+  const { inventory } = context.change.settings;
+  const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
   if (address === undefined) throw new Error(`no host of the name ${name} is declared`);
   return context.session.host(name, address);
 }

@@ -2,7 +2,7 @@
 import { applyPatch, structuredPatch } from "diff";
 import { filterKeys } from "../collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../openshift/etcd/conf.ts";
-import { bracketed, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
+import { type HostIdentity, bracketed, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
 import {
   adoptedMasters,
   allWithRole,
@@ -15,7 +15,7 @@ import {
   staysAs,
 } from "../openshift/host/change-hosts.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
-import { type HostIdentity, hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
+import { hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { isHostName } from "../settings.ts";

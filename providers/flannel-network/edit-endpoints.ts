@@ -4,8 +4,7 @@
  * releases read the second.
  */
 import { hostAndPort } from "../openshift/etcd/conf.ts";
-import { isAddressOf } from "../openshift/host/addresses.ts";
-import type { HostIdentity } from "../openshift/host/identity.ts";
+import { type HostIdentity, isAddressOf } from "../openshift/host/addresses.ts";
 import { Refusal } from "../text/refusal.ts";
 import { appendItem, dropItems, effectiveAssignment, itemsOf } from "../text/shell-assignments.ts";
 

@@ -1,5 +1,4 @@
 /** Derives the change that planners work with from the open operations of a ledger. */
-import { removalPlansFor } from "../chain.ts";
 import { ownLogInOf } from "../change/log-ins.ts";
 import { withNamesOfNodes } from "../change/nodes.ts";
 import type { Change } from "../change/world.ts";
@@ -16,11 +15,11 @@ import {
 } from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../openshift/host/roles.ts";
-import { type Settings, declaredHosts } from "../settings.ts";
+import { declaredHosts } from "../settings.ts";
 import {
   type HostRecord,
   type Ledger,
-  type MasterReturn,
+  type ReturnOperation,
   type Operation,
   fieldOf,
   isReturn,
@@ -35,7 +34,7 @@ import {
 
 const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles });
 
-const returningMaster = (operation: MasterReturn): ReturningMaster => {
+const returningMaster = (operation: ReturnOperation): ReturningMaster => {
   const { left, wasOut, machine, marks, source, lostMember } = operation;
   const optional = { ...(marks && { marks }), ...(lostMember !== undefined && { lostMember }) };
   return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
@@ -56,9 +55,13 @@ function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
     nodeRemoval: node && asHost(node),
     return: isReturning ? returningMaster(master) : undefined,
     rejoin: etcd?.direction === "in" || undefined,
-    adoption: (master?.direction === "in" && !isReturning) || undefined,
+    adoption:
+      master?.direction === "in" && !isReturning ? { after: isReturn(master) ? "return" : "scale-up" } : undefined,
   });
 }
+
+const isWaitingAdoption = (operation: Operation | undefined): boolean =>
+  operation?.state === "waiting" && operation.direction === "in" && operation.source === "scale-up";
 
 const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: boolean): LostRoles =>
   defined<LostRoles>({
@@ -70,11 +73,13 @@ const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: bo
 /** @param masters in place of those of the configuration */
 export function changeOf(
   ledger: Ledger,
-  settings: Settings,
+  { settings, removals }: Pick<Change, "settings" | "removals">,
   masters: HostAddresses = addressesOf(settings.masters),
 ): Change {
   const declared = declaredHosts(settings, masters);
-  const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...ledger.hosts }, (_host, name) => {
+  // steps follow this order: the control plane leaves before the nodes
+  const controlPlane = filterKeys(ledger.hosts, (_name, { operations }) => operations?.node?.state !== "open");
+  const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...controlPlane, ...ledger.hosts }, (_host, name) => {
     const record = ownValue(ledger.hosts, name) ?? {};
     const [line, operations] = [ownValue(declared, name), openOperationsOf(record)];
     const keeps = line && operations.rejoin ? { ...line, roles: line.roles.filter((role) => role !== "etcd") } : line;
@@ -86,18 +91,19 @@ export function changeOf(
       keeps: operations.return ? undefined : keeps,
       operations,
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
+      isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       // the names of a host that has left may be another host's by now
       names: isControlPlane || operations.return ? record.names : undefined,
       logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
     });
   });
   const finishes = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
-  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals: removalPlansFor(settings) };
+  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals };
   return withNamesOfNodes(change, hostNamesOf(change));
 }
 
 /** The ledger in which nothing is worked on. */
-export const atRest = (ledger: Ledger): Ledger =>
+export const withNothingOpen = (ledger: Ledger): Ledger =>
   updateOperations(ledger, ({ operation }) => (operation.state === "open" ? { state: "waiting" } : undefined));
 
 /** The ledger in which these masters are being retired, without a decision. For questions, never for a whole run. */

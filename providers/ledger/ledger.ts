@@ -124,7 +124,7 @@ export const ledgerSchema = z.object({
 export type Identity = z.infer<typeof identitySchema>;
 export type NodeBinding = z.infer<typeof nodeBindingSchema>;
 export type Removal = z.infer<typeof outSchema>;
-export type MasterReturn = z.infer<typeof masterReturnSchema>;
+export type ReturnOperation = z.infer<typeof masterReturnSchema>;
 export type HostRecord = z.infer<typeof hostRecordSchema>;
 export type Ledger = z.infer<typeof ledgerSchema>;
 
@@ -141,7 +141,7 @@ export const masterRoles = operationRoles;
 export const isUnfinished = (operation: Operation | undefined): boolean =>
   operation?.state === "open" || operation?.state === "waiting";
 
-export const isReturn = (operation: Operation | undefined): operation is MasterReturn =>
+export const isReturn = (operation: Operation | undefined): operation is ReturnOperation =>
   operation?.direction === "in" && "wasOut" in operation;
 
 /** A run may have finished the host's own part, and an administrator may have changed the host since. */
@@ -225,7 +225,7 @@ export function updateOperations(
 const withoutUndefined = (fields: object): object => filterKeys({ ...fields }, (_key, value) => value !== undefined);
 
 /** Records the lines of this `up`. */
-export const withLines = (ledger: Ledger, masters: HostAddresses, etcdHosts: HostAddresses): Ledger =>
+export const withDeclaredLines = (ledger: Ledger, masters: HostAddresses, etcdHosts: HostAddresses): Ledger =>
   withField(
     ledger,
     "lines",

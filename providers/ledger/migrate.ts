@@ -17,7 +17,7 @@ import {
   rolesSchema,
   timeSchema,
   withField,
-  withLines,
+  withDeclaredLines,
   withOperations,
 } from "./ledger.ts";
 
@@ -119,7 +119,7 @@ export function migrateToLedger(keys: OlderKeys, lines: DeclaredLines): Ledger {
   const identities = mapValues(keys.known, ({ left: _left, marks: _marks, ...identity }, name) =>
     filterKeys(identity, (key) => key !== "member" || keys.begunReturns[name]?.anew !== true),
   );
-  let ledger = withLines(emptyLedger, lines.masters, lines.etcdHosts);
+  let ledger = withDeclaredLines(emptyLedger, lines.masters, lines.etcdHosts);
   ledger = withField(ledger, "identity", identities);
   ledger = withField(ledger, "node", { ...keys.nodesOut, ...keys.knownNodes });
   ledger = withField(ledger, "names", keys.called);

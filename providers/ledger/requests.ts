@@ -46,13 +46,13 @@ export function acknowledgedMachines(name: string, { acknowledge }: Pick<Setting
   return acknowledge.filter((entry) => entry.startsWith(start)).map((entry) => entry.slice(start.length));
 }
 
-export interface Request {
+export interface RequestedOperation {
   readonly name: string;
   readonly kind: "retire" | "retire node" | "remove member" | "rejoin" | "return" | "replace" | "adopt";
 }
 
 /** Everything that was edited since the last `up`. */
-export function requestsOf(ledger: Ledger, settings: Settings): Request[] {
+export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperation[] {
   const added = addedMasters(ledger, settings);
   const [retired, membersOut] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
   const isReplaced = (name: string): boolean => {
@@ -61,7 +61,7 @@ export function requestsOf(ledger: Ledger, settings: Settings): Request[] {
   };
   const losesMember = (name: string): boolean =>
     !added.includes(name) && !(name in membersOut) && ledger.hosts[name]?.identity?.member !== undefined;
-  const names: Record<Request["kind"], readonly string[]> = {
+  const names: Record<RequestedOperation["kind"], readonly string[]> = {
     retire: Object.keys(deletedMasters(ledger, settings)),
     "retire node": settings.retireNodes ? withoutMovedNodes(deletedNodes(ledger, settings), ledger, settings) : [],
     "remove member": [
@@ -73,7 +73,7 @@ export function requestsOf(ledger: Ledger, settings: Settings): Request[] {
     replace: Object.keys(settings.masters).filter(isReplaced),
     adopt: added.filter((name) => !(name in retired)),
   };
-  return Object.entries(names).flatMap(([kind, some]) => some.map((name) => ({ name, kind }) as Request));
+  return Object.entries(names).flatMap(([kind, some]) => some.map((name) => ({ name, kind }) as RequestedOperation));
 }
 
 /** A line that is renamed or moves to another list retires nothing. An etcd host that was a node too has not moved. */

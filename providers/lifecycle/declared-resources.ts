@@ -4,7 +4,7 @@ import { balancerTurns } from "../change/balancer-turns.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type Settings, haproxiesIn } from "../settings.ts";
 import { Refusal } from "../text/refusal.ts";
-import { resourceLabel } from "./inputs.ts";
+import { resourceLabel } from "../change/inputs.ts";
 import type { Inputs, ResourceKind } from "./resource-definition.ts";
 import type { Session } from "./session.ts";
 

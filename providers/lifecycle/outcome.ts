@@ -8,7 +8,7 @@ import { olderKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../openshift/host/change-hosts.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
-import { textMapIn } from "./inputs.ts";
+import { textMapIn } from "../change/inputs.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
 
 /** Up to so many hosts, commands are counted for each. */

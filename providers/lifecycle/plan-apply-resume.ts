@@ -4,7 +4,7 @@
  * what the hosts show undone; `diff` answers "changed" while there are any.
  */
 import type * as pulumi from "@pulumi/pulumi";
-import { resourceChain } from "../chain.ts";
+import { changeBasis, removalPlansFor, resourceChain } from "../chain.ts";
 import { changeToPlan } from "../change/declared-hosts.ts";
 import { joinJudgements, type Judgement } from "../change/judgement.ts";
 import { isAtRest } from "../change/planner.ts";
@@ -12,7 +12,7 @@ import { driftOfStep, renderSteps, stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, ExtraFacts, World } from "../change/world.ts";
 import { filterKeys, sortedKeysJson } from "../collections.ts";
-import { atRest, changeOf, withNamesOf } from "../ledger/change.ts";
+import { withNothingOpen, changeOf, withNamesOf } from "../ledger/change.ts";
 import {
   type Ledger,
   type ListedOperation,
@@ -32,7 +32,7 @@ import { manualLineOf, messageOf, Refusal, refusalTexts } from "../text/refusal.
 import { type PlannedSteps, type StepProgress, clusterAfterFailure } from "./apply-carry-out.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
-import { addressesOfInput, resourceLabel, textListIn, textMapIn, withoutHosts } from "./inputs.ts";
+import { addressesOfInput, resourceLabel, textListIn, textMapIn, withoutHosts } from "../change/inputs.ts";
 import { requireWholeRun, waitingOrder } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import { Interrupted } from "./interruption.ts";
@@ -143,7 +143,7 @@ export class Lifecycle {
   async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
-      const decision = await kind.decide(session, olds);
+      const decision = await kind.decide(session, olds, storedLedger(kind, olds), removalPlansFor(session.settings));
       session.learn({ decision, known: fieldOf(decision.ledger, "identity") });
       return decision.ledger;
     }
@@ -163,7 +163,7 @@ export class Lifecycle {
   }
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
-    return changeOf(ledger, this.#session().settings, addressesOfInput(inputs[this.#kind.list]));
+    return changeOf(ledger, changeBasis(this.#session().settings), addressesOfInput(inputs[this.#kind.list]));
   }
 
   #plan(world: World, change: Change, inputs: Inputs): Step[] {
@@ -174,7 +174,7 @@ export class Lifecycle {
   async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
     const { asks = [], asksForNodes = [] } = this.#kind;
-    const all = [...asks, ...(!hasOperation(wanted, "nodeRemoval") ? [] : asksForNodes), ...more];
+    const all = [...asks, ...(hasOperation(wanted, "nodeRemoval") ? asksForNodes : []), ...more];
     const { world, change } = await session.look(wanted, undefined, all);
     const { known, lines } = session.learnt;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
@@ -373,7 +373,7 @@ export class Lifecycle {
       const kind = this.#kind;
       const session = this.#session();
       // who left is remembered, and nothing is planned for it
-      const wanted = this.#changeOf(atRest(storedLedger(kind, props)), props);
+      const wanted = this.#changeOf(withNothingOpen(storedLedger(kind, props)), props);
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);

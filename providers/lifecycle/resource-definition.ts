@@ -54,7 +54,7 @@ export interface ResourceKind {
   /** The plan does not follow from the world: it is carried out at every create and update (a fresh backup). */
   readonly always?: boolean;
   /** Collects the facts and decides the operations of the run, for all resources. Only Preflight has it. */
-  decide?(session: Session, olds: Inputs): Promise<Decision>;
+  decide?(session: Session, olds: Inputs, stored: Ledger, removals: readonly RemovalPlan[]): Promise<Decision>;
   /** May they be done? Only Preflight asks. */
   judge?(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): Judgement;
   /** The ledger with the identities that an accepted change has seen. Only Preflight has it. */

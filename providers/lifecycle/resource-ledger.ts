@@ -4,12 +4,12 @@
  */
 import { removalPlansFor } from "../chain.ts";
 import { filterKeys, mapValues } from "../collections.ts";
-import { atRest, withRetirements } from "../ledger/change.ts";
+import { withNothingOpen, withRetirements } from "../ledger/change.ts";
 import { type Ledger, type ListedOperation, listOperations, updateOperations, withField } from "../ledger/ledger.ts";
 import { parseLedger } from "../ledger/parse.ts";
 import type { Decision } from "../preflight/decision.ts";
 import type { Settings } from "../settings.ts";
-import { addressesOfInput, withoutHosts } from "./inputs.ts";
+import { addressesOfInput, withoutHosts } from "../change/inputs.ts";
 import type { Inputs, ResourceKind } from "./resource-definition.ts";
 
 type Kind = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
@@ -47,7 +47,9 @@ function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, 
   if (state === "superseded") return false;
   // a run may be killed after it has recorded the end, and before the engine has stored the report
   if (state === "ended") return isLast && isUnseen && direction === "out";
-  if (direction === "in") return state === "open";
+  // a rejoin that was interrupted after its last edit still has to be verified, and its end recorded
+  const isUnverified = isLast && isUnseen && role === "etcd" && state === "done" && operation.inherited !== true;
+  if (direction === "in") return state === "open" || isUnverified;
   if (role === "node") return decision.presentNodes.includes(name) || (isUnseen && kind.retiresNodes === "until done");
   if (role === "etcd") return state === "open" || isUnseen;
   const footholds = decision.named[name];
@@ -73,6 +75,6 @@ export function ledgerForResource(turn: Turn, olds: Inputs): Ledger {
 /** For a run that leaves out Preflight: only the resource's own list shows who is to leave. */
 export const ledgerWithoutDecision = (kind: Kind, olds: Inputs, news: Inputs): Ledger =>
   withRetirements(
-    withField(atRest(storedLedger(kind, olds)), "lines", {}),
+    withField(withNothingOpen(storedLedger(kind, olds)), "lines", {}),
     withoutHosts(addressesOfInput(olds[kind.list]), addressesOfInput(news[kind.list])),
   );

@@ -12,7 +12,7 @@ import {
   serviceEdits,
   switchableLines,
 } from "../openshift/haproxy/switch.ts";
-import type { HostIdentity } from "../openshift/host/identity.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { runConcurrently, withWorkBeside } from "../remote/machine/concurrently.ts";
 import { messageOf } from "../text/refusal.ts";
 import { drainServers } from "./apply-drain.ts";

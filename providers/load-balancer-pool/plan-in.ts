@@ -5,7 +5,6 @@ import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { filterKeys, mapValues } from "../collections.ts";
-import { planBalancerReturn } from "../node-drain/plan.ts";
 import { hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf } from "../openshift/haproxy/remembered-lines.ts";
 import { identityAtBalancer, switchableLines } from "../openshift/haproxy/switch.ts";
@@ -14,6 +13,7 @@ import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
+import { planBalancerReturn } from "./plan-return.ts";
 import { isOutOfPool } from "./plan.ts";
 
 /** @throws Refusal where a haproxy would stay without a master that has not come back yet */

@@ -28,7 +28,7 @@ import {
   serviceEdits,
   switchableLines,
 } from "../openshift/haproxy/switch.ts";
-import { canonicalAddress, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
+import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
 import { withLeaving, withStaying } from "../openshift/host/change-edits.ts";
 import {
   adoptedMasters,
@@ -40,7 +40,6 @@ import {
   stayingMasters,
 } from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, ifReachable, isReachable } from "../openshift/host/facts.ts";
-import type { HostIdentity } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";

@@ -32,6 +32,7 @@ import { awaitValues } from "../collections.ts";
 import type { LocalProbes } from "../lifecycle/probes.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
+import { noteBackupAfterHandOver } from "./after-hand-over.ts";
 
 /** A backup that was verified on both sides. */
 export interface BackupRecord extends StoredFile {
@@ -241,12 +242,6 @@ export const backupOptions = async ({ session, change, say }: StepContext): Prom
 export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): string =>
   step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
 
-/** For each session, the hosts that it has backed up after a hand-over. */
-const backedUpAfterHandOver = new WeakMap<object, readonly string[]>();
-
-export const isBackedUpAfterHandOver = (session: object, host: string): boolean =>
-  backedUpAfterHandOver.get(session)?.includes(host) === true;
-
 /** The step of a plan. A run takes each archive of its set once: a drill waits for the same ones, or takes them. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
@@ -264,7 +259,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
   if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => take());
   const set = setOfBackup(context, step);
   const record = await take({ date: set.slice(0, 8), run: set.slice(9) });
-  backedUpAfterHandOver.set(session, [...(backedUpAfterHandOver.get(session) ?? []), step.host]);
+  noteBackupAfterHandOver(session, step.host);
   return record;
 }
 

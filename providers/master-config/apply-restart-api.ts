@@ -12,9 +12,9 @@ import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-o
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import { leasesProbe } from "../openshift/cluster/probe.ts";
 import { type WatchedLeases, unrenewedLeases, watchLeases } from "../openshift/cluster/watched-leases.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { answerParts } from "../openshift/host/framed-answers.ts";
-import type { HostIdentity } from "../openshift/host/identity.ts";
 import { apiPortShell } from "../openshift/host/probe.ts";
 import { redact } from "../remote/host/errors.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";

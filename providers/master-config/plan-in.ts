@@ -4,9 +4,9 @@ import { stayingMasterFacts } from "../change/planner.ts";
 import { asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
-import { isAddressOf } from "../openshift/host/addresses.ts";
+import { type HostIdentity, isAddressOf } from "../openshift/host/addresses.ts";
 import { retiredMasters, stayingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
-import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import {
   addClientUrl,
   addNoProxy,

@@ -11,11 +11,13 @@ import {
   stayingMasterFacts,
 } from "../change/planner.ts";
 import { faultOnMaster } from "../change/read-back.ts";
+import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { withAdoptedServers } from "../load-balancer-pool/adopted-servers.ts";
 import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
 import {
   adoptedMasters,
@@ -24,8 +26,8 @@ import {
   stayingHosts,
   stayingMasters,
 } from "../openshift/host/change-hosts.ts";
-import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
-import { type HostIdentity, identityOf } from "../openshift/host/identity.ts";
+import { type FileFacts, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import {
   addClientUrl,
@@ -36,6 +38,7 @@ import {
   isEtcdUrl,
   masterCountOf,
 } from "../openshift/master/config.ts";
+import type { MasterFacts } from "../openshift/master/facts.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Unanswered, unlessRefused } from "../text/refusal.ts";
@@ -57,6 +60,18 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
   faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
+
+const isApiOlderThanConfig = ({ listeners, apiPort, configChanged }: MasterFacts): boolean =>
+  listeners.some(({ port, since }) => port === apiPort && since > 0 && since <= configChanged);
+
+/** A return restarts no API. These masters are restarted by the run after it. */
+export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
+  hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
+    ? stayingMasters(change).filter((host) => {
+        const facts = ifReachable(world.hosts[host]);
+        return facts !== undefined && isApiOlderThanConfig(facts);
+      })
+    : [];
 
 /**
  * Edits master-config.yaml and master.env and restarts the API, one master after the other. Leading controllers end
@@ -82,10 +97,7 @@ export const planMasterConfig: Planner = (world, change) => {
     const changed = config !== undefined || env !== undefined;
     // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
     const isOld =
-      change.settings.restart === "now" &&
-      !hasOperation(change, "return") &&
-      (changed ||
-        facts.listeners.some(({ port, since }) => port === facts.apiPort && since > 0 && since <= facts.configChanged));
+      change.settings.restart === "now" && !hasOperation(change, "return") && (changed || isApiOlderThanConfig(facts));
     const node = identityOf(host, change);
     // the only master cannot leave its pools: its API is away while it restarts, as Preflight says
     const around = isOld && count > 1 ? balancers : [];

@@ -2,6 +2,7 @@
 import { type StepContext, permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
+import { planBalancerReturn } from "../load-balancer-pool/plan-return.ts";
 import { withLeaving, withStaying } from "../openshift/host/change-edits.ts";
 import { stayingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
@@ -11,7 +12,7 @@ import { moveManifestBack, waitForPort } from "../static-pods/apply.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { messageOf } from "../text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
-import { type ReturningHosts, planBalancerReturn } from "./plan.ts";
+import type { ReturningHosts } from "./plan.ts";
 
 /** One line of what became of it. */
 interface ReturnOutcome {

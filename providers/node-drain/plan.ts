@@ -4,15 +4,13 @@ import { answeredBalancer, answeredCluster, nobodyLeaves } from "../change/plann
 import type { Step } from "../change/step.ts";
 import { type Change, type Planner, type World, isAcceptedGone } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
-import { planBalancer } from "../load-balancer-pool/plan.ts";
 import type { ClusterNode, PodFacts } from "../openshift/cluster/facts.ts";
-import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import { dropHostServers, hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, restoreHostServers } from "../openshift/haproxy/remembered-lines.ts";
 import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts";
 import { leavingAs, leavingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
-import { type HostIdentity, nodeNameOf } from "../openshift/host/identity.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls, sh } from "../text/quote.ts";
@@ -215,63 +213,4 @@ export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStan
   if (unanswered.length === 0) return text;
   const unknown = `whether ${unanswered.join(", ")} has it could not be asked`;
   return text === "" ? unknown : `${text} (${unknown})`;
-}
-
-export interface BalancerReturn {
-  /** What is done at the load balancer; undefined: nothing can be, or has to be. */
-  readonly step: Step<"balance"> | undefined;
-  /** Hosts that will not be in its pools all the same: name → why. */
-  readonly missing: Readonly<Record<string, string>>;
-}
-
-/** Plans to restore the lines of hosts that were to leave, at one haproxy. `change` must have them as staying. */
-export function planBalancerReturn(
-  world: World,
-  change: Change,
-  balancer: string,
-  knownLines: KnownLines,
-  names: readonly string[],
-): BalancerReturn {
-  const none = (why: string): BalancerReturn => ({
-    step: undefined,
-    missing: Object.fromEntries(names.map((name) => [name, why])),
-  });
-  const facts = world.balancers[balancer];
-  if (!isReachable(facts)) return none(facts?.unreachable ?? "it was not looked at");
-  if (facts.config.files.length === 0) return none(`its configuration could not be read (${facts.filesSeen})`);
-  // only their lines are looked for; the servers of the others are proved UP besides
-  const masters = filterKeys(world.hosts, (name) => names.includes(name));
-  try {
-    const [step] = planBalancer(balancer, knownLines)({ ...world, hosts: masters }, change);
-    const balance = step?.do === "balance" ? step : undefined;
-    const texts = new Map(balance?.edits.map((edit) => [edit.before.path, edit.after]));
-    const config = facts.config.withTexts(({ path, text }) => texts.get(path) ?? text);
-    const missing = names.flatMap((name): [string, string][] => {
-      const why = whyServersMissing(config, knownLines, identityAtBalancer(facts, name, change), world.hosts[name]);
-      return why === undefined ? [] : [[name, why]];
-    });
-    return { step: balance, missing: Object.fromEntries(missing) };
-  } catch (error) {
-    if (error instanceof Refusal) return none(error.message);
-    throw error;
-  }
-}
-
-/** Undefined: the host has all its lines. */
-function whyServersMissing(
-  config: HaproxyConfig,
-  knownLines: KnownLines,
-  host: HostIdentity,
-  facts: World["hosts"][string] | undefined,
-): string | undefined {
-  try {
-    const whole = restoreHostServers(config, knownLines, host).restored.length === 0;
-    if (whole && hostServerEntries(config, host).length > 0) return undefined;
-  } catch (error) {
-    if (error instanceof Refusal) return error.message;
-    throw error;
-  }
-  if (!isReachable(facts)) return `${host.name} cannot be asked whether its API is ready`;
-  const { ready, asked, seen } = facts.readiness;
-  return ready ? "where its lines stood is not remembered" : `its API is not ready (${asked}: ${seen})`;
 }

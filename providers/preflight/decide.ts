@@ -3,7 +3,7 @@ import { withSeenNames } from "../change/host-names.ts";
 import { usesFlannel } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
-import { atRest, changeOf } from "../ledger/change.ts";
+import { withNothingOpen, changeOf } from "../ledger/change.ts";
 import { withRecordedEnds } from "../ledger/ends.ts";
 import {
   type Ledger,
@@ -11,7 +11,7 @@ import {
   fieldOf,
   operationsOn,
   withField,
-  withLines,
+  withDeclaredLines,
   withOperations,
 } from "../ledger/ledger.ts";
 import { withHostNames } from "../openshift/host/change-edits.ts";
@@ -19,7 +19,7 @@ import { hostNamesOf, membersDown } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { sha256Hex } from "../text/sha256.ts";
-import type { Decision, Situation } from "./decision.ts";
+import type { Decision, DecisionFacts, Situation } from "./decision.ts";
 import { decideMembers } from "./etcd/member-changes.ts";
 import { releaseIdentities } from "./host-identities.ts";
 import { resumeInherited, unclearOperations } from "./inherited.ts";
@@ -28,14 +28,6 @@ import { decideRetirements, refuseOldState } from "./list-of-masters/departures.
 import { decideLateReturns, decideReturns } from "./list-of-masters/returns.ts";
 import { decideNodes } from "./nodes/departures.ts";
 import { shareRun } from "./shared-runs.ts";
-
-export interface DecisionFacts {
-  readonly world: World;
-  /** The change for which the world was collected: see `survey.ts`. */
-  readonly survey: Change;
-  /** The transcript shows that the last `up` did not reach its end. Only read for inherited operations. */
-  readonly wasInterrupted: boolean;
-}
 
 export interface DecisionContext {
   /** Names this run, with its date. */
@@ -59,11 +51,11 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
   /** The declared hosts, of which these masters come back. */
   const declared = (returning: Ledger): Change =>
-    withSeenNames(world, withHostNames(changeOf(returning, settings), names));
+    withSeenNames(world, withHostNames(changeOf(returning, survey), names));
   const surveyed: Situation = {
     ledger: known,
     world,
-    change: declared(atRest(known)),
+    change: declared(withNothingOpen(known)),
     isFirstRun: context.isFirstRun,
     hasSilentHosts: hasSilentHostsIn(world, survey),
     newId,
@@ -73,7 +65,10 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const returns = decideReturns(surveyed);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
   const change = declared(
-    withOperations(atRest(known), "master", { ...operationsOn(atRest(known), "master"), ...openReturns }),
+    withOperations(withNothingOpen(known), "master", {
+      ...operationsOn(withNothingOpen(known), "master"),
+      ...openReturns,
+    }),
   );
   const situation = { ...surveyed, change };
   const retirements = decideRetirements(situation, survey);
@@ -86,7 +81,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   let ledger = withOperations(withOperations(known, "master", masters), "etcd", members);
   ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
   ledger = withField(ledger, "identity", releaseIdentities(known, ledger, world, change));
-  ledger = withLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
+  ledger = withDeclaredLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
   const shared = shareRun(ledger, situation, nodes.present);
   const unclear = unclearOperations(shared.ledger);
   const wrongHosts = [...retirements.refusals, ...nodes.refusals];

@@ -4,6 +4,14 @@ import type { Change, Foothold, World } from "../change/world.ts";
 import { type Ledger, type Operation, type OperationRole, emptyLedger } from "../ledger/ledger.ts";
 import type { Refusal } from "../text/refusal.ts";
 
+export interface DecisionFacts {
+  readonly world: World;
+  /** The change for which the world was collected: see `survey.ts`. */
+  readonly survey: Change;
+  /** The transcript shows that the last `up` did not reach its end. Only read for inherited operations. */
+  readonly wasInterrupted: boolean;
+}
+
 export interface Decision {
   /** With the operations of this run. */
   readonly ledger: Ledger;
@@ -56,5 +64,5 @@ export interface Situation {
 }
 
 /** The operation once nothing is due for it. A host that does not answer may still need an edit. */
-export const settled = <T extends Operation>(operation: T, { hasSilentHosts }: Situation): T =>
+export const settleOperation = <T extends Operation>(operation: T, { hasSilentHosts }: Situation): T =>
   hasSilentHosts ? { ...operation, state: "waiting", followUp: true } : { ...operation, state: "done" };

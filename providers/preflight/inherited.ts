@@ -4,8 +4,7 @@
  */
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../ledger/ledger.ts";
 import { Refusal } from "../text/refusal.ts";
-import type { DecisionFacts } from "./decide.ts";
-import type { Situation } from "./decision.ts";
+import type { DecisionFacts, Situation } from "./decision.ts";
 
 const resumeRisk = (name: string): string => `resume:${name}`;
 

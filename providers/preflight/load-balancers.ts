@@ -16,9 +16,9 @@ import {
   isRowOf,
   servedAlone,
 } from "../openshift/haproxy/switch.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
-import type { HostIdentity } from "../openshift/host/identity.ts";
 import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";

@@ -3,7 +3,7 @@ import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
 import type { PreflightCheck } from "../change/judgement.ts";
 import { type Change, type World, isAcceptedGone } from "../change/world.ts";
-import { mastersAwaitingRestart } from "../master-config/plan.ts";
+import { mastersAwaitingRestart, mastersRestartedAfterReturn } from "../master-config/plan.ts";
 import { describeRemainingLeader, leaseHolders } from "../openshift/cluster/leases.ts";
 import {
   leavesAs,
@@ -83,6 +83,13 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
 
 /** With `restart: later` the APIs keep the old list of etcd's members: harmless while no etcd answers there. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
+  const later = mastersRestartedAfterReturn(world, change);
+  if (later.length > 0)
+    return {
+      left: [
+        `run \`pulumi up\` again afterwards: it restarts the API of ${hostsInBrief(later, change)}, whose configuration was edited by an interrupted run`,
+      ],
+    };
   const hosts = unlessRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
   const gone = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });

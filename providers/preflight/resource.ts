@@ -4,9 +4,8 @@
  */
 import { filterKeys } from "../collections.ts";
 import { fieldOf, linesIn, withField } from "../ledger/ledger.ts";
-import { textListIn } from "../lifecycle/inputs.ts";
+import { textListIn } from "../change/inputs.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { storedLedger } from "../lifecycle/resource-ledger.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { decide } from "./decide.ts";
@@ -34,10 +33,10 @@ export const preflight = {
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
   asks: ["budgets", "volumes", "room", "leftovers", "survey", "ansible", "git", "forReturn"],
   plan: () => [],
-  decide: async (session, olds) => {
-    const [stored, isFirstRun] = [storedLedger({ list: "masters" }, olds), !("masters" in olds)];
+  decide: async (session, olds, stored, removals) => {
+    const isFirstRun = !("masters" in olds);
     const context = { run: session.set, isFirstRun, acknowledged: textListIn(olds["acknowledge"]) };
-    return decide(stored, await surveyHosts(session, stored, isFirstRun), context);
+    return decide(stored, await surveyHosts(session, stored, removals, isFirstRun), context);
   },
   judge: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
     const again = refuseDeclaredAgain(world, change, before, stored);

@@ -18,7 +18,7 @@ import { mastersWithoutEtcd } from "../settings.ts";
 import { firstOfList } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type Situation, settled } from "./decision.ts";
+import { type Situation, settleOperation } from "./decision.ts";
 import { clusterTraceOf } from "./host-identities.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
@@ -72,7 +72,7 @@ export function shareRun(decided: Ledger, situation: Situation, presentNodes: re
     const isDue = !isReturn(operation) || isMissingFromLists(name, situation) || isDisabledInPools(name, situation);
     // the master works, so its lists can wait for what is more urgent
     const waits = hasKind("replacement") || (hasKind(...returns) && operation.followUp === true);
-    if (!isDue) updates.set(operation.id, settled(operation, situation));
+    if (!isDue) updates.set(operation.id, settleOperation(operation, situation));
     else if (waits) updates.set(operation.id, { state: "waiting" });
     else if (isReturn(operation) && !hasKind(...returns)) updates.set(operation.id, { listsOnly: true });
     if (isDue && waits) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);

@@ -1,15 +1,21 @@
 /** Collects the facts for a decision: from every host that the configuration or an unfinished operation is about. */
+import type { RemovalPlan } from "../change/world.ts";
 import { filterKeys, mapValues } from "../collections.ts";
-import { atRest, changeOf, withRetirements } from "../ledger/change.ts";
+import { withNothingOpen, changeOf, withRetirements } from "../ledger/change.ts";
 import { type Ledger, isUnfinished, listOperations } from "../ledger/ledger.ts";
 import { addedMasters, begunRetirements, deletedMasters, deletedNodes, rejoinCandidates } from "../ledger/requests.ts";
 import type { Session } from "../lifecycle/session.ts";
 import { withLogIns, withRejoining, withStaying } from "../openshift/host/change-edits.ts";
 import { logInsOf, stayingHosts } from "../openshift/host/change-hosts.ts";
-import type { DecisionFacts } from "./decide.ts";
+import type { DecisionFacts } from "./decision.ts";
 import { nodeIndexOf } from "./nodes/known-nodes.ts";
 
-export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: boolean): Promise<DecisionFacts> {
+export async function surveyHosts(
+  session: Session,
+  ledger: Ledger,
+  removals: readonly RemovalPlan[],
+  isFirstRun: boolean,
+): Promise<DecisionFacts> {
   const { settings } = session;
   const arrivals = listOperations(ledger).filter(
     ({ operation }) => operation.direction === "in" && isUnfinished(operation),
@@ -18,7 +24,7 @@ export async function surveyHosts(session: Session, ledger: Ledger, isFirstRun: 
   const joins = rejoinCandidates(ledger, settings);
   const deleted = deletedMasters(ledger, settings);
   const begun = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
-  const change = changeOf(withRetirements(atRest(ledger), { ...begun, ...deleted }), settings);
+  const change = changeOf(withRetirements(withNothingOpen(ledger), { ...begun, ...deleted }), { settings, removals });
 
   // the cluster is queried through the first master that answers, so those that may be out of it come last
   const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);

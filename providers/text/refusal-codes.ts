@@ -84,9 +84,6 @@ const codesBySection = {
     "return-firewall",
     "machine-empty",
     "state-old",
-    "state-invalid",
-    "state-newer",
-    "operation-unclear",
     "taken-from-declared",
     "address-changed",
     "node-missing",
@@ -226,6 +223,7 @@ const codesBySection = {
 } as const;
 
 const drillFailure = { page: "docs/drill.md", section: "It does not boot" } as const;
+const refusedState = { page: "docs/state.md", section: "The state is refused" } as const;
 const anyRefusal = { page: "docs/refusals.md" } as const;
 
 /** A run, its configuration, and the commands. */
@@ -235,6 +233,9 @@ const placesOfOtherCodes = {
   "change-refused": anyRefusal,
   "run-partial": anyRefusal,
   "command-unsafe": anyRefusal,
+  "state-invalid": refusedState,
+  "state-newer": refusedState,
+  "operation-unclear": { page: "docs/state.md", section: "Operations from an older state" },
   "not-approved": { page: "docs/approval.md", section: "How is exactly that done?" },
   "lock-held": { page: "docs/team.md", section: "Who holds the lock?" },
   "credentials-kept": { page: "docs/retired-host.md", section: "How do I destroy its credentials?" },

@@ -11,7 +11,7 @@ export interface Move {
   apply(stack: Stack): void;
 }
 
-interface Situation {
+interface RefusedRun {
   readonly stack: Stack;
   /** The configuration of the last `up` that was not refused. */
   readonly accepted: StackConfig;
@@ -26,7 +26,7 @@ const move = (what: string, name: string, apply: (stack: Stack) => unknown): Mov
   apply,
 });
 
-function revertLine({ accepted }: Situation, name: string): Move {
+function revertLine({ accepted }: RefusedRun, name: string): Move {
   const list = listOf(accepted, name);
   return move("postpone the change of", name, (stack) => {
     stack.deleteLine(name);
@@ -35,7 +35,7 @@ function revertLine({ accepted }: Situation, name: string): Move {
 }
 
 /** With the line that the refusal quotes, or else with the one that it had. */
-function declare(situation: Situation, name: string): Move | undefined {
+function declare(situation: RefusedRun, name: string): Move | undefined {
   const { stack, accepted, message } = situation;
   const address = new RegExp(`\`${name}: \\{ address: ([\\d.]+) \\}`).exec(message)?.[1];
   if (address !== undefined) {
@@ -52,7 +52,7 @@ function declare(situation: Situation, name: string): Move | undefined {
 }
 
 /** What a refusal's words tell the administrator to do about a host that it names. */
-const advice: readonly (readonly [says: RegExp, moveFor: (situation: Situation, name: string) => Move | undefined])[] =
+const advice: readonly (readonly [says: RegExp, moveFor: (situation: RefusedRun, name: string) => Move | undefined])[] =
   [
     [
       /cannot be reached|could not be asked|make it answer/,

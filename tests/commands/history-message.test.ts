@@ -20,7 +20,7 @@ const exported = ({ state }: Stack): unknown => ({
 });
 
 /** With the answers that `pulumi config --json` and `pulumi stack export` give. */
-async function messageOf(stack: Stack, deployment = exported(stack)): Promise<string> {
+async function messageOfStack(stack: Stack, deployment = exported(stack)): Promise<string> {
   const config = Object.entries(stack.config).map(([key, value]: [string, unknown]): [string, object] => [
     `openshift-masters:${key}`,
     { value: JSON.stringify(value), ...(typeof value === "object" && { objectValue: value }) },
@@ -48,19 +48,19 @@ it("has each operation, again after an interruption, and not after its end", asy
   ];
   for (const [edit, message] of operations) {
     edit();
-    assert.equal(await messageOf(stack), message);
+    assert.equal(await messageOfStack(stack), message);
     await quickUp(stack, killAt("prove-cluster"));
-    assert.equal(await messageOf(stack), message);
+    assert.equal(await messageOfStack(stack), message);
     await quickUp(stack);
-    assert.equal(await messageOf(stack), idle, `after: ${message}`);
+    assert.equal(await messageOfStack(stack), idle, `after: ${message}`);
   }
 });
 
 it("has several operations, and an operation that is reversed only as its reversal", async () => {
   const stack = (await adopted()).deleteLine(m3).deleteLine(node0).deleteLine(node1);
-  assert.equal(await messageOf(stack), "retire master-3; retire 2 nodes: node-0, node-1");
+  assert.equal(await messageOfStack(stack), "retire master-3; retire 2 nodes: node-0, node-1");
   await quickUp(stack.putLine(node0).putLine(node1), failAt("drain"));
-  assert.equal(await messageOf(stack.putLine(m3)), "bring back master-3");
+  assert.equal(await messageOfStack(stack.putLine(m3)), "bring back master-3");
 });
 
 it("does not retire a node whose line is renamed or moved, or without `retireNodes`", async () => {
@@ -71,23 +71,23 @@ it("does not retire a node whose line is renamed or moved, or without `retireNod
     (stack: Stack) => stack.putLine("lb-9.example.com", { address }, "loadBalancers"),
     (stack: Stack) => stack.configure({ retireNodes: false }),
   ])
-    assert.equal(await messageOf(edit((await adopted()).deleteLine(node1))), idle);
+    assert.equal(await messageOfStack(edit((await adopted()).deleteLine(node1))), idle);
 });
 
 it("has an etcd host, and one that was a node too", async () => {
   const stack = await adoptedStack({ members: [0, 1, 2].map(site.etcd) }, { retireNodes: true });
   await quickUp(stack.putLine(etcdName(2), {}, "nodes"));
-  assert.equal(await messageOf(stack.copy().deleteLine(etcdName(2), "nodes")), "retire the node etcd-2");
-  assert.equal(await messageOf(stack.deleteLine(etcdName(2), "etcd")), "remove the etcd member of etcd-2");
+  assert.equal(await messageOfStack(stack.copy().deleteLine(etcdName(2), "nodes")), "retire the node etcd-2");
+  assert.equal(await messageOfStack(stack.deleteLine(etcdName(2), "etcd")), "remove the etcd member of etcd-2");
 });
 
 it("is derived from an empty state, and from those of earlier releases", async () => {
   const stack = await adopted();
-  assert.equal(await messageOf(stack, {}), "adopt 4 masters");
-  assert.equal(await messageOf(stack.restoreState(asFormat2(stack.state)).deleteLine(m2)), "retire master-2");
+  assert.equal(await messageOfStack(stack, {}), "adopt 4 masters");
+  assert.equal(await messageOfStack(stack.restoreState(asFormat2(stack.state)).deleteLine(m2)), "retire master-2");
   for (const name of ["released-3785390.json", "released-ede7d90.json"]) {
     const text = readFileSync(join(import.meta.dirname, "../fixtures/states", name), "utf8");
     const { checkpoint } = JSON.parse(text) as { checkpoint: { latest: unknown } };
-    assert.match(await messageOf(stack, checkpoint.latest), /retire master-2$/, name);
+    assert.match(await messageOfStack(stack, checkpoint.latest), /retire master-2$/, name);
   }
 });

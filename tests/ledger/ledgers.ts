@@ -7,11 +7,11 @@ import type { HostAddresses } from "../../providers/openshift/host/facts.ts";
 import { addressesOf } from "../../providers/openshift/host/roles.ts";
 import { type Decision, noDecision } from "../../providers/preflight/decision.ts";
 
-export const retiring = (masters: HostAddresses): Ledger => withRetirements(emptyLedger, masters);
+export const retiringLedger = (masters: HostAddresses): Ledger => withRetirements(emptyLedger, masters);
 
 export const decisionToRetire = (masters: HostAddresses, more: Partial<Decision> = {}): Decision => ({
   ...noDecision,
-  ledger: retiring(masters),
+  ledger: retiringLedger(masters),
   ...more,
 });
 

@@ -7,6 +7,7 @@ import { after, it } from "node:test";
 import { wasLastRunInterrupted } from "../../providers/lifecycle/transcript-end.ts";
 import { type EntryContent, type RunResult, recordLineOf } from "../../providers/remote/record/entries.ts";
 
+process.env["PULUMI_STACK"] = "prod";
 const root = mkdtempSync(join(tmpdir(), "transcript-end-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
@@ -35,6 +36,17 @@ const transcriptOf = (...runs: readonly (readonly EntryContent[])[]): string =>
     .map((entry) => `${recordLineOf(entry)}\n`)
     .join("");
 
+const restoreStep: EntryContent = {
+  kind: "step",
+  state: "begin",
+  step: 1,
+  resource: "restore",
+  number: 1,
+  of: 1,
+  does: "restore",
+  host: "m",
+  title: "t",
+};
 const killed = [begin, resource("MasterBackup", "done")];
 const finished = [begin, resource("RetirementReport", "done"), end("done")];
 const filler = `${"x".repeat(1023)}\n`.repeat(3000);
@@ -51,6 +63,9 @@ const transcripts: readonly (readonly [what: string, text: string, isInterrupted
   ["a run that had no work for the last resource", transcriptOf([...killed, end("done")]), false],
   ["a run that was killed after its last resource", transcriptOf(finished.slice(0, -1)), false],
   ["a killed backup after a finished run", transcriptOf(finished, [backup]), false],
+  ["a failed `restore` after a finished run", transcriptOf(finished, [begin, restoreStep, end("failed")]), false],
+  ["a `restore` that was killed before its step", transcriptOf(finished, [begin]), false],
+  ["a killed run of another stack", transcriptOf(finished, [{ ...begin, stack: "other" }, ...killed.slice(1)]), false],
   ["a run without its first line", transcriptOf(killed.slice(1)), false],
   ["a killed run before the part that is read", transcriptOf(killed) + filler, false],
   ["an empty transcript", "", false],

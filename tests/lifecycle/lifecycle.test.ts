@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
-import { addressOfInput } from "../../providers/lifecycle/inputs.ts";
+import { addressOfInput } from "../../providers/change/inputs.ts";
 import { updateOperations } from "../../providers/ledger/ledger.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
@@ -27,7 +27,7 @@ import {
   unreachable,
   withMasterConfig,
 } from "../change/world.ts";
-import { decisionToRetire, retirementsIn, retiring } from "../ledger/ledgers.ts";
+import { decisionToRetire, retirementsIn, retiringLedger } from "../ledger/ledgers.ts";
 import { manualEnd, refusalsSaying } from "../preflight/judged.ts";
 import { plainProvider } from "./plain-provider.ts";
 import { Learning, noConnections, silentRecord, toldRecord } from "./unrecorded.ts";
@@ -176,7 +176,7 @@ describe("check", () => {
     const hosts = new PlayedHosts(m0, m1);
     const found = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
     const leaving = { [m3]: "192.168.55.21" };
-    assert.deepEqual(found, { inputs: { masters: three, ledger: retiring(leaving) } });
+    assert.deepEqual(found, { inputs: { masters: three, ledger: retiringLedger(leaving) } });
     assert.deepEqual(leavesIn(hosts.asked[0]), leaving);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(printedMessages, [
@@ -221,7 +221,7 @@ describe("check", () => {
     });
     const lines = { masters: 4, leaving: { [m3]: "192.168.55.21" }, stamp: "s", was: "before" };
     const leaving = { [m3]: "192.168.55.21" };
-    assert.deepEqual(inputs, { masters: three, stamp: "s", ledger: retiring(leaving), lines });
+    assert.deepEqual(inputs, { masters: three, stamp: "s", ledger: retiringLedger(leaving), lines });
     assert.deepEqual(given, [inputs]);
   });
   it("what is refused carries nothing: it was not judged whether what is there may be remembered", async () => {
@@ -249,7 +249,7 @@ describe("check", () => {
     const hosts = new PlayedHosts(m0);
     hosts.learn({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
     const provider = playedProvider(hosts);
-    const olds = { masters: three, ledger: retiring({ [m3]: "192.168.55.21" }) };
+    const olds = { masters: three, ledger: retiringLedger({ [m3]: "192.168.55.21" }) };
     const { inputs } = await checkInputs(provider, olds, { masters: three });
     assert.deepEqual(inputs["due"], [label(m0)]);
     assert.equal(await changes(provider, olds, inputs), true);
@@ -258,7 +258,7 @@ describe("check", () => {
   });
   it("goes by the first of the chain: who is over is not planned for, whatever its own old list has", async () => {
     const hosts = new PlayedHosts();
-    const ledger = updateOperations(retiring({ [m3]: "192.168.55.21" }), () => ({ state: "superseded" }));
+    const ledger = updateOperations(retiringLedger({ [m3]: "192.168.55.21" }), () => ({ state: "superseded" }));
     hosts.learn({ decision: { ...noDecision, ledger } });
     const { inputs } = await checkInputs(playedProvider(hosts), { masters: four }, { masters: three });
     assert.deepEqual([retirementsIn(inputs), leavesIn(hosts.asked[0])], [{}, {}]);
@@ -846,7 +846,7 @@ describe("create", () => {
     hosts.learn({ decision: decisionToRetire(leaving) });
     const provider = playedProvider(hosts);
     const { inputs } = await checkInputs(provider, {}, { masters: three });
-    assert.deepEqual(inputs, { masters: three, ledger: retiring(leaving) });
+    assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaving) });
     const created = await create(provider, inputs);
     const record = (created.outs as Inputs)["record"] as Record<string, { steps: { step: string }[] }>;
     assert.deepEqual(
@@ -872,7 +872,7 @@ describe("create", () => {
     it("without a state too, and says so to all that come after it", async () => {
       const hosts = new PlayedHosts();
       const { inputs } = await checkInputs(first(hosts, decisionToRetire(leaves)), {}, { masters: three });
-      assert.deepEqual(inputs, { masters: three, ledger: retiring(leaves) });
+      assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaves) });
       assert.deepEqual(retirementsIn(hosts.learnt.decision), leaves);
     });
     it("what is refused there is told alone", async () => {

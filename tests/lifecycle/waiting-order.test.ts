@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { balancerTurns } from "../../providers/change/balancer-turns.ts";
-import { resourceLabel } from "../../providers/lifecycle/inputs.ts";
+import { resourceLabel } from "../../providers/change/inputs.ts";
 import { declaredResources, requireWholeRun, waitingOrder } from "../../providers/lifecycle/declared-resources.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";

@@ -170,17 +170,13 @@ describe("the report at the end", () => {
     const hosts = new AnsweringHosts(removalPlanOf(4, [3]).world);
     hosts.settings = { ...hosts.settings, credentials: "destroy" };
     hosts.said[`files ${m3}`] = new Error("the link broke");
-    const failed = (await update(hosts, { masters: four }, { masters: three }).catch((error: unknown) => error)) as {
-      message: string;
-      properties: Record<string, unknown>;
-    };
-    assert.match(failed.message, /the link broke/);
-    assert.match(
-      String(failed.properties["pending"]),
-      /destroy the credentials there .*,.*: report who still names it/,
+    // an error without properties makes the engine keep the old state, in which the report is still due
+    await assert.rejects(
+      update(hosts, { masters: four }, { masters: three }),
+      (error: Error) => error.message.includes("the link broke") && !("properties" in error),
     );
     Reflect.deleteProperty(hosts.said, `files ${m3}`);
-    const outs = await update(hosts, failed.properties, { masters: three });
+    const outs = await update(hosts, { masters: four }, { masters: three });
     assert.deepEqual([reportIn(outs)[m3]?.destroyed, outs["pending"]], [true, []]);
     const lines = hosts.asked.filter((command) => command.endsWith(m3));
     assert.deepEqual(lines, [`files ${m3}`, `files ${m3}`, `credentials ${m3}`]);

@@ -18,7 +18,7 @@ it("finds no violation", async (t) => {
 it("finds a fault that is put into the product, and reports its shortest story", async (t) => {
   const { plan } = nodeDrain;
   t.mock.method(nodeDrain, "plan", (...given: Parameters<typeof plan>) =>
-    plan(...given).map((step) => (step.do === "cordon" ? { ...step, node: "infra-0.example.com" } : step)),
+    plan(...given).map((step) => (step.do === "cordon" ? { ...step, node: step.host } : step)),
   );
   const { found } = await searchStories({ firstSeed: 1, stories: 60 }, () => true);
   const [[name, [seed = 0]] = assert.fail("nothing was found")] = found;

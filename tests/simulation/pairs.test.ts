@@ -15,28 +15,28 @@ import type { Stack } from "../../simulator/stack.ts";
 import { masterName, nodeName, quickUp } from "./support.ts";
 
 /** The two operations of a pair are about different hosts: `n` is 0 for the first, and 1 for the second. */
-interface Operation {
+interface PairedOperation {
   /** A change that is finished before either operation begins. */
   readonly before?: (stack: Stack, n: number) => unknown;
   readonly request: (stack: Stack, n: number) => unknown;
 }
 
-const master = (n: number): string => masterName([0, 3][n] ?? 0);
-const retire = (stack: Stack, n: number): Stack => stack.deleteLine(master(n));
-const removeMember = (stack: Stack, n: number): Stack => stack.putLine(master(n), { etcd: false });
-const declare = (stack: Stack, n: number): Stack => stack.putLine(master(n));
+const chosenMaster = (n: number): string => masterName([0, 3][n] ?? 0);
+const retire = (stack: Stack, n: number): Stack => stack.deleteLine(chosenMaster(n));
+const withoutMember = (stack: Stack, n: number): Stack => stack.putLine(chosenMaster(n), { etcd: false });
+const declare = (stack: Stack, n: number): Stack => stack.putLine(chosenMaster(n));
 
-const operations: Readonly<Record<string, Operation>> = {
+const operations: Readonly<Record<string, PairedOperation>> = {
   "a retirement": { request: retire },
   "a node's retirement": { request: (stack, n) => stack.deleteLine(nodeName(n)) },
-  "a member's removal": { request: removeMember },
-  "a rejoin": { before: removeMember, request: declare },
+  "a member's removal": { request: withoutMember },
+  "a rejoin": { before: withoutMember, request: declare },
   "a return": { before: retire, request: declare },
   "a replacement": {
     request: (stack, n) =>
       stack.acknowledge(
         ...stack.config.acknowledge,
-        newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(master(n)))),
+        newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(chosenMaster(n)))),
       ),
   },
   "an adoption": { request: (stack, n) => stack.putLine(addMaster(stack.cluster, site.master(5 + n)).name) },

@@ -1,5 +1,5 @@
 /** Opens a state that Pulumi wrote on the lab, on the simulated cluster. */
-import { resourceLabel } from "../../providers/lifecycle/inputs.ts";
+import { resourceLabel } from "../../providers/change/inputs.ts";
 import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
 import type { StackState } from "../../simulator/engine.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";

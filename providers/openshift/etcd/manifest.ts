@@ -3,8 +3,7 @@ import { parse } from "yaml";
 import { withRecentResults } from "../../collections.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { isAddressOf } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import { type HostIdentity, isAddressOf } from "../host/addresses.ts";
 
 /**
  * What `--endpoints` of the liveness probe says, one URL each; none when there is no such probe.
@@ -24,9 +23,9 @@ export function probeEndpoints(yaml: string): string[] {
 
 /** The words of the probe's command; one that a shell runs (`sh -c "etcdctl --endpoints …"`) is split at its blanks. */
 const probeCommand = withRecentResults(16, (yaml): readonly string[] => {
-  const containers = arrayOrEmpty(fieldOf(fieldOf(parseManifest(yaml), "spec"), "containers"));
-  const etcd = containers.find((container) => fieldOf(container, "name") === "etcd") ?? containers[0];
-  const command = arrayOrEmpty(fieldOf(fieldOf(fieldOf(etcd, "livenessProbe"), "exec"), "command"));
+  const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
+  const etcd = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
+  const command = arrayOrEmpty(propertyOf(propertyOf(propertyOf(etcd, "livenessProbe"), "exec"), "command"));
   return command.flatMap((word) => (typeof word === "string" ? word.split(/\s+/) : []));
 });
 
@@ -41,7 +40,7 @@ function parseManifest(yaml: string): unknown {
   }
 }
 
-const fieldOf = (value: unknown, name: string): unknown =>
+const propertyOf = (value: unknown, name: string): unknown =>
   typeof value === "object" && value !== null ? (value as Record<string, unknown>)[name] : undefined;
 const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (value as unknown[]) : []);
 

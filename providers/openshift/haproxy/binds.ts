@@ -1,8 +1,7 @@
 /** Where clients reach the servers: which `bind` leads to which section. */
 import { groupBy } from "../../collections.ts";
 import { escapeControls } from "../../text/quote.ts";
-import { bracketed, canonicalAddress } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import { type HostIdentity, bracketed, canonicalAddress } from "../host/addresses.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";
 import { addressPart, portPart, serversOfHost } from "./servers.ts";

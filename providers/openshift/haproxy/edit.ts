@@ -1,4 +1,4 @@
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import { clientPorts } from "./binds.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigFile, ConfigLine } from "./lines.ts";

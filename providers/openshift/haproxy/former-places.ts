@@ -4,7 +4,7 @@ import { alignLines } from "../../text/align-lines.ts";
 import { type TextLine, eolOf } from "../../text/lines.ts";
 import { maskLine } from "../../text/mask.ts";
 import { Refusal } from "../../text/refusal.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import { type ConfigLine, configLineAt } from "./lines.ts";
 import { type ServerLine, lineLocation } from "./servers.ts";
 

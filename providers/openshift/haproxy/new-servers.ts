@@ -2,8 +2,8 @@
 import { groupBy } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { joinLines } from "../../text/lines.ts";
-import { bracketed, canonicalAddress, isIpLiteral } from "../host/addresses.ts";
-import { type HostIdentity, hostApiPort } from "../host/identity.ts";
+import { type HostIdentity, bracketed, canonicalAddress, isIpLiteral } from "../host/addresses.ts";
+import { hostApiPort } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { withoutOurMark } from "./edit.ts";
 import { withLineEnds } from "./former-places.ts";

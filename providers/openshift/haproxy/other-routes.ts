@@ -1,7 +1,6 @@
 /** Lines that send traffic to a host without being its server lines. */
 import { maskLine } from "../../text/mask.ts";
-import { addressMatcher } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import { type HostIdentity, addressMatcher } from "../host/addresses.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";

@@ -1,7 +1,7 @@
 /** Refuses to take out a server that another line needs. */
 import { maskLine } from "../../text/mask.ts";
 import { Refusal } from "../../text/refusal.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import type { ConfigLine } from "./lines.ts";
 import { mentionedServers, staleNumbers, testedNumbers } from "./mentions.ts";
 import { type ServerLine, bySection, lineLocation, lineRefusal, locationSeenFrom } from "./servers.ts";

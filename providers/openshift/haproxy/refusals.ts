@@ -1,6 +1,6 @@
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import { type ServerLine, bySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
 
 /**

@@ -4,7 +4,7 @@ import { groupBy } from "../../collections.ts";
 import { joinLines } from "../../text/lines.ts";
 import { maskLine } from "../../text/mask.ts";
 import { Refusal } from "../../text/refusal.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type FilePlace, serverPlaceOf, withoutOurMark } from "./edit.ts";
 import {

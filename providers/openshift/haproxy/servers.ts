@@ -1,8 +1,8 @@
 import { groupBy } from "../../collections.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { addressMatcher, isIpLiteral } from "../host/addresses.ts";
-import { type HostIdentity, hostApiPort } from "../host/identity.ts";
+import { type HostIdentity, addressMatcher, isIpLiteral } from "../host/addresses.ts";
+import { hostApiPort } from "../host/identity.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";
 
 /** A `server` line of a `backend` or `listen` section. */

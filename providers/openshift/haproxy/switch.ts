@@ -2,10 +2,10 @@
 import type { HaproxySettings, Settings } from "../../settings.ts";
 import { sh } from "../../text/quote.ts";
 import { refusedAt } from "../../text/refusal.ts";
-import { bracketed, canonicalAddress, isIpLiteral } from "../host/addresses.ts";
+import { type HostIdentity, bracketed, canonicalAddress, isIpLiteral } from "../host/addresses.ts";
 import { type KnownHosts, leavingMasters } from "../host/change-hosts.ts";
 import type { FileReplacement } from "../host/facts.ts";
-import { type HostIdentity, hostApiPort, identityOf, usualApiPort } from "../host/identity.ts";
+import { hostApiPort, identityOf, usualApiPort } from "../host/identity.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type FileEntry, disableHostServers, hostServerEntries, serverEntries } from "./edit.ts";
 import type { BalancerFacts } from "./facts.ts";

@@ -1,5 +1,14 @@
 import type { HostAddresses } from "./facts.ts";
-import type { HostIdentity } from "./identity.ts";
+
+/** A host as the pure editors see it: its exact names and every address it is known by. */
+export interface HostIdentity {
+  /** As it is declared, e.g. `master-3.example.com`. */
+  readonly name: string;
+  /** IP addresses and further exact names of the host; never patterns. */
+  readonly addresses: readonly string[];
+  /** Where its API listens; absent: on 8443. */
+  readonly apiPort?: number;
+}
 
 const HEXTETS = 8;
 

@@ -15,7 +15,11 @@ type ByName<V> = Readonly<Record<string, V>>;
 type Edit<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
 
 /** The object with one value replaced or removed; undefined if it has nothing left. */
-function withValue<T extends object, K extends keyof T>(fields: T | undefined, key: K, value: T[K] | undefined): T | undefined {
+function withValue<T extends object, K extends keyof T>(
+  fields: T | undefined,
+  key: K,
+  value: T[K] | undefined,
+): T | undefined {
   if (fields?.[key] === value) return fields;
   const result = filterKeys({ ...fields, [key]: value }, (_key, each) => each !== undefined);
   return Object.keys(result).length === 0 ? undefined : (result as T);
@@ -39,10 +43,11 @@ const editOperation = <K extends keyof HostOperations>(kind: K): Edit<HostOperat
 const editLost = <K extends keyof LostRoles>(role: K): Edit<LostRoles[K]> =>
   edit<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
 
+/** The same edit with one value for all the hosts that are named. */
 const byNames =
-  (withFlags: Edit<true>) =>
+  <V>(withValues: Edit<V>, value: NonNullable<V>) =>
   <T extends KnownHosts>(change: T, names: readonly string[]): T =>
-    withFlags(change, Object.fromEntries(names.map((name) => [name, true as const])));
+    withValues(change, Object.fromEntries(names.map((name) => [name, value])));
 
 /** These hosts come first, in their order. */
 export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHosts): T {
@@ -53,7 +58,7 @@ export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHos
 export const withLeaving = editOperation("removal");
 export const withNodesLeaving = editOperation("nodeRemoval");
 export const withReturning = editOperation("return");
-export const withAdopted = byNames(editOperation("adoption"));
+export const withAdopted = byNames(editOperation("adoption"), { after: "scale-up" });
 export const withRetired = editLost("master");
 export const withRemovedMembers = editLost("etcd");
 export const withRetiredNodes = editLost("node");
@@ -65,11 +70,11 @@ const withoutMembers = <T extends KnownHosts>(change: T, names: readonly string[
 
 /** These masters lose the role `etcd` until they have joined. */
 export const withRejoining = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
-  byNames(editOperation("rejoin"))(withoutMembers(change, names), names);
+  byNames(editOperation("rejoin"), true)(withoutMembers(change, names), names);
 
 /** These hosts lose the role `etcd`. */
 export const withDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
-  byNames(editField("isMemberDown"))(withoutMembers(change, names), names);
+  byNames(editField("isMemberDown"), true)(withoutMembers(change, names), names);
 
 /** The change as far as hosts leave in this role. */
 export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>

@@ -1,5 +1,5 @@
 /** The hosts of a change, one record for each, and the questions that planners ask about them. */
-import { mapValues } from "../../collections.ts";
+import { mapValues, ownValue } from "../../collections.ts";
 import type { NodeBinding } from "../../ledger/ledger.ts";
 import type { LogInSettings } from "../../settings.ts";
 import type { NodeMarks } from "../cluster/node-marks.ts";
@@ -20,6 +20,8 @@ export interface ChangeHost {
   readonly lost?: LostRoles;
   /** Its member is down, as acknowledged. It lacks the role `etcd`, so nothing is done to that member. */
   readonly isMemberDown?: true;
+  /** Its adoption waits for a later run. */
+  readonly isAdoptedLater?: true;
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }
@@ -32,8 +34,8 @@ export interface HostOperations {
   readonly return?: ReturningMaster;
   /** Its member is joined again. Until that is done it lacks the role `etcd`. */
   readonly rejoin?: true;
-  /** It is a newly declared master that works, but its scale-up has left it out of pools or lists. */
-  readonly adoption?: true;
+  /** It is a master that works, but its scale-up or an interrupted return has left it out of pools or lists. */
+  readonly adoption?: { readonly after: "scale-up" | "return" };
 }
 
 export interface LostRoles {
@@ -76,7 +78,7 @@ function selector<T>(select: (host: ChangeHost) => T | undefined): (change: Know
   };
 }
 
-function nameSelector(select: (host: ChangeHost) => true | undefined): (change: KnownHosts) => string[] {
+function nameSelector(select: (host: ChangeHost) => unknown): (change: KnownHosts) => string[] {
   const selected = selector(select);
   return (change) => Object.keys(selected(change));
 }
@@ -104,6 +106,12 @@ export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof Ho
     new Set(Object.values(hosts).flatMap(({ operations = {} }) => Object.keys(operations)));
   operationKinds.set(hosts, present);
   return kinds.some((kind) => present.has(kind));
+}
+
+/** A host that leaves may have given its name to another since: the address is the leaving host's. */
+export function addressInChange(name: string, { hosts }: KnownHosts): string | undefined {
+  const { keeps, operations = {} } = ownValue(hosts, name) ?? {};
+  return (operations.removal ?? keeps ?? operations.return ?? operations.nodeRemoval)?.address;
 }
 
 /** Name → address of the hosts that keep one of the roles. */

@@ -1,27 +1,17 @@
 import { mapValues, ownValue } from "../../collections.ts";
-import { type KnownHosts, allWithRole, returningHosts, stayingAs } from "./change-hosts.ts";
+import type { HostIdentity } from "./addresses.ts";
+import { type KnownHosts, addressInChange, allWithRole, returningHosts, stayingAs } from "./change-hosts.ts";
 import type { HostAddresses } from "./facts.ts";
 import { withRole } from "./roles.ts";
-
-/** A host as the pure editors see it: its exact names and every address it is known by. */
-export interface HostIdentity {
-  /** As it is declared, e.g. `master-3.example.com`. */
-  readonly name: string;
-  /** IP addresses and further exact names of the host; never patterns. */
-  readonly addresses: readonly string[];
-  /** Where its API listens; absent: on 8443. */
-  readonly apiPort?: number;
-}
 
 /** The port of a master's API where nobody has chosen another. */
 export const usualApiPort = 8443;
 export const hostApiPort = ({ apiPort = usualApiPort }: Pick<HostIdentity, "apiPort">): number => apiPort;
 
-/** A host with all its names. One that leaves may have given its name to another since. */
-export function identityOf(name: string, { hosts }: KnownHosts): HostIdentity {
-  const { keeps, operations = {}, names } = ownValue(hosts, name) ?? {};
-  const { node = name, others = [], apiPort } = names ?? {};
-  const address = (operations.removal ?? keeps ?? operations.return ?? operations.nodeRemoval)?.address ?? name;
+/** A host with all its names. */
+export function identityOf(name: string, change: KnownHosts): HostIdentity {
+  const { node = name, others = [], apiPort } = ownValue(change.hosts, name)?.names ?? {};
+  const address = addressInChange(name, change) ?? name;
   const all = [address, ...(node === name ? [] : [node]), ...others];
   return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
 }

@@ -13,11 +13,11 @@ export interface ClusterHost {
 export type ClusterHosts = Readonly<Record<string, ClusterHost>>;
 
 /** A master is a node too, and a host of etcd until it is seen that it has none. */
-const masterRoles: readonly Role[] = ["master", "etcd", "node"];
+const allRoles: readonly Role[] = ["master", "etcd", "node"];
 
 /** Masters by their addresses. */
 export const asMasters = (hosts: HostAddresses): ClusterHosts =>
-  Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address, roles: masterRoles }]));
+  Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address, roles: allRoles }]));
 
 /** Hosts of which only the member of etcd leaves. */
 export const asMembers = (hosts: HostAddresses): ClusterHosts =>

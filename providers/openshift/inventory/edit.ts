@@ -1,6 +1,6 @@
 /** Takes hosts out of an inventory of one file or several, proves the edit over all of them, and puts names back. */
 import { Refusal } from "../../text/refusal.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
 import {
   type Inventories,

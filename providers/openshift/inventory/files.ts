@@ -1,6 +1,6 @@
 /** Several files that are one inventory, read together and in Ansible's order. */
 import { refusedAt } from "../../text/refusal.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import type { HostIdentity } from "../host/addresses.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
 import { namesOfHost } from "./model/host-names.ts";
 import { type HostDeclaration, type VariablesBeside, inventoryForm, nothingBeside } from "./model/inventory.ts";

@@ -1,8 +1,7 @@
 /** In what the master-config.yaml of two masters differ. Only names of keys are told: values may be secret. */
 import { parseDocument } from "yaml";
 import { sortedKeysJson } from "../../collections.ts";
-import { addressMatcher } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import { type HostIdentity, addressMatcher } from "../host/addresses.ts";
 
 interface ConfigOfHost {
   readonly text: string;

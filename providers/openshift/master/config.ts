@@ -21,8 +21,7 @@ import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { appendItem, dropItems, effectiveAssignment, itemsOf } from "../../text/shell-assignments.ts";
 import { hostAndPort } from "../etcd/conf.ts";
-import { isAddressOf } from "../host/addresses.ts";
-import type { HostIdentity } from "../host/identity.ts";
+import { type HostIdentity, isAddressOf } from "../host/addresses.ts";
 
 const URLS = "etcdClientInfo.urls";
 const COUNT = "kubernetesMasterConfig.masterCount";

@@ -40,7 +40,7 @@ import { type ClusterHosts, addressesOf, asMembers, hasRole } from "../../opensh
 import { hasEtcdManifest, runsEtcd } from "../../openshift/master/facts.ts";
 import { isAddress, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
-import { type Situation, settled } from "../decision.ts";
+import { type Situation, settleOperation } from "../decision.ts";
 import { formerMembers } from "./former-members.ts";
 
 /**
@@ -76,10 +76,10 @@ export function decideMembers(
     (name, operation) => !(name in rejoins) && !isCovered(name, operation),
   );
   const joins = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
-  const removals = decideRemovals({ ...situation, change: withRejoining(change, joins) }, kept, retiring);
+  const removals = decideMemberRemovals({ ...situation, change: withRejoining(change, joins) }, kept, retiring);
   const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
     if (name in retiredMasters(change)) return { ...operation, state: "superseded" };
-    return isUnfinished(operation) ? settled(operation, situation) : operation;
+    return isUnfinished(operation) ? settleOperation(operation, situation) : operation;
   });
   return { ...earlier, ...returnsWithoutMember(situation, kept), ...removals, ...rejoins };
 }
@@ -99,7 +99,11 @@ const returnsWithoutMember = (
   });
 
 /** The removals that are open in this run. @param kept the earlier operations that still count */
-function decideRemovals(situation: Situation, kept: Operations<"etcd">, retiring: ClusterHosts): Operations<"etcd"> {
+function decideMemberRemovals(
+  situation: Situation,
+  kept: Operations<"etcd">,
+  retiring: ClusterHosts,
+): Operations<"etcd"> {
   const { ledger, world, change, isFirstRun, newId } = situation;
   const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
   const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
@@ -158,7 +162,7 @@ function decideRejoin(name: string, address: string, situation: Situation): Oper
   }
   return isDue((step) => step.do !== "put-back" || isInterrupted)
     ? { ...rejoin, state: "open" }
-    : settled(rejoin, situation);
+    : settleOperation(rejoin, situation);
 }
 
 /** A state of an earlier release knows such a host by its member's id alone: the peer URL tells where it is. */

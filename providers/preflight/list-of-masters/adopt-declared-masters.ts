@@ -55,7 +55,7 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
         { about: name },
       );
   }
-  if (adoptedMasters(change).includes(name)) return;
+  if (adoptedMasters(change).includes(name) || change.hosts[name]?.isAdoptedLater) return;
   for (const [balancer, facts] of Object.entries(balancers)) {
     if (!isReachable(facts) || facts.config.files.length === 0) continue;
     if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))

@@ -6,7 +6,7 @@ import { mapValues } from "../../collections.ts";
 import { type Operation, type Operations, isUnfinished, masterRoles, mustStartNothing } from "../../ledger/ledger.ts";
 import { withAdopted, withLeaving, withRejoining, withReturning } from "../../openshift/host/change-edits.ts";
 import { unlessRefused } from "../../text/refusal.ts";
-import { type Situation, settled } from "../decision.ts";
+import { type Situation, settleOperation } from "../decision.ts";
 
 /** Would completing the master take such a step? Doubt counts as yes. */
 export function lacksCompletion(name: string, world: World, change: Change, counts: (step: Step) => boolean): boolean {
@@ -24,7 +24,9 @@ export function decideAdoptions(situation: Situation, returns: Operations<"maste
     if (isFirstRun || name in returns) return undefined;
     const { lines, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
     const advance = (adoption: Operation<"master">, counts: (step: Step) => boolean): Operation<"master"> =>
-      lacksCompletion(name, world, change, counts) ? { ...adoption, state: "open" } : settled(adoption, situation);
+      lacksCompletion(name, world, change, counts)
+        ? { ...adoption, state: "open" }
+        : settleOperation(adoption, situation);
     // a disabled server may be an administrator's doing, and so may a restart that is due before any edit of ours
     if (lines?.master === undefined)
       return advance(

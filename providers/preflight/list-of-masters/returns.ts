@@ -11,7 +11,7 @@ import type { Step } from "../../change/step.ts";
 import { mapValues } from "../../collections.ts";
 import {
   type Identity,
-  type MasterReturn,
+  type ReturnOperation,
   type Removal,
   isReturn,
   isUnfinished,
@@ -26,12 +26,12 @@ import { ifReachable } from "../../openshift/host/facts.ts";
 import { hasEtcdManifest } from "../../openshift/master/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
-import { type Situation, settled } from "../decision.ts";
+import { type Situation, settleOperation } from "../decision.ts";
 import { clusterTraceOf, confirmedMachine, differingMachine, isTraceUnknown } from "../host-identities.ts";
 import { lacksCompletion } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
-type Returns = Readonly<Record<string, MasterReturn>>;
+type Returns = Readonly<Record<string, ReturnOperation>>;
 
 /** The returns that have work on the host itself. */
 export const decideReturns = (situation: Situation): Returns =>
@@ -47,7 +47,7 @@ export const decideReturns = (situation: Situation): Returns =>
 
 /** The unfinished returns that have at most the lists and pools left to do. */
 export const decideLateReturns = (situation: Situation, early: Returns): Returns =>
-  mapValues(situation.change.settings.masters, (_line, name): MasterReturn | undefined => {
+  mapValues(situation.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = situation.ledger.hosts[name]?.operations?.master;
     if (name in early || !isReturn(last) || !isUnfinished(last)) return undefined;
     const isServing = ifReachable(situation.world.hosts[name])?.readiness.ready === true;
@@ -56,12 +56,12 @@ export const decideLateReturns = (situation: Situation, early: Returns): Returns
     const isRestored = isLate(name, last, situation) && isServing && !isDisabledInPools(name, situation);
     if (isRestored && lacks) return { ...last, state: "open" };
     if (!lacks && (isRestored || last.followUp === true || isInService(name, situation)))
-      return settled(last, situation);
+      return settleOperation(last, situation);
     return { ...last, state: "waiting" };
   });
 
 /** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
-const isLate = (name: string, { left }: MasterReturn, { world, change }: Situation): boolean =>
+const isLate = (name: string, { left }: ReturnOperation, { world, change }: Situation): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
 function isEmpty(name: string, { world }: Situation): boolean {
@@ -70,7 +70,7 @@ function isEmpty(name: string, { world }: Situation): boolean {
 }
 
 /** A retired or half-retired master whose line is back. */
-function reverse(name: string, retirement: Removal, situation: Situation): MasterReturn | undefined {
+function reverse(name: string, retirement: Removal, situation: Situation): ReturnOperation | undefined {
   const { ledger, world, change } = situation;
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
@@ -84,7 +84,7 @@ function reverse(name: string, retirement: Removal, situation: Situation): Maste
   return isWhole || isReinstalled(name, identity, situation) ? undefined : operation;
 }
 
-function newReturn(name: string, address: string, hadMember: boolean, situation: Situation): MasterReturn {
+function newReturn(name: string, address: string, hadMember: boolean, situation: Situation): ReturnOperation {
   const { identity, operations } = situation.ledger.hosts[name] ?? {};
   return {
     id: situation.newId("master", name),
@@ -100,7 +100,7 @@ function newReturn(name: string, address: string, hadMember: boolean, situation:
 }
 
 /** A master that was never retired; undefined unless its machine is empty and acknowledged. */
-function replaceLostMachine(name: string, address: string, situation: Situation): MasterReturn | undefined {
+function replaceLostMachine(name: string, address: string, situation: Situation): ReturnOperation | undefined {
   const { ledger, world, change, isFirstRun } = situation;
   if (!isEmpty(name, situation) || confirmedMachine(name, world, change) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
@@ -121,13 +121,13 @@ function replaceLostMachine(name: string, address: string, situation: Situation)
 }
 
 /** It is the new machine's only once that one's id is acknowledged. Any member in its place has lost its data. */
-function onEmptyMachine(name: string, operation: MasterReturn, { world, change }: Situation): MasterReturn {
+function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: Situation): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, world, change).members;
   const machine = confirmedMachine(name, world, change) ?? operation.machine;
   return { ...operation, source: "archive", wasOut: true, machine, ...(lostMember !== undefined && { lostMember }) };
 }
 
-function rolesOf(name: string, hadMember: boolean, { world, change }: Situation): MasterReturn["roles"] {
+function rolesOf(name: string, hadMember: boolean, { world, change }: Situation): ReturnOperation["roles"] {
   const facts = ifReachable(world.hosts[name]);
   const couldHave = hadMember || (facts !== undefined && hasEtcdManifest(facts));
   const needsMember =

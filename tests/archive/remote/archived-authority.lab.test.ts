@@ -26,6 +26,7 @@ import { readEntries } from "../../../providers/archive/remote/tar-entries.ts";
 import { handOver } from "../../../providers/certificate-authority/apply.ts";
 import type { StepContext } from "../../../providers/change/apply-context.ts";
 import type { Step } from "../../../providers/change/step.ts";
+import { withLeaving, withStaying } from "../../../providers/openshift/host/change-edits.ts";
 import { asMasters } from "../../../providers/openshift/host/roles.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { Refusal } from "../../../providers/text/refusal.ts";
@@ -238,8 +239,10 @@ const context = (identity?: string): StepContext =>
       host: (host: string) => connections.host({ name: host, address: "127.0.0.1" }),
     },
     change: {
-      stays: asMasters({ "master-1.example.com": "127.0.0.1" }),
-      leaves: asMasters({ [name]: "127.0.0.1" }),
+      ...withLeaving(
+        withStaying({ hosts: {} }, asMasters({ "master-1.example.com": "127.0.0.1" })),
+        asMasters({ [name]: "127.0.0.1" }),
+      ),
       settings: { backup: { identity }, loadBalancers: {}, nodes: {}, inventory: {} },
     },
     say: (text: string) => lines.push(text),

@@ -9,7 +9,7 @@ import {
   hostServerEntries,
   serverEntries,
 } from "../../../providers/openshift/haproxy/edit.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 import { dropServers, serversOf } from "./one-file.ts";
 
 const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12", "api-1.internal"] };

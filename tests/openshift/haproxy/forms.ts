@@ -3,7 +3,7 @@
  * `fixtures/haproxy/forms`.
  */
 import { readFileSync } from "node:fs";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 
 /** One file and one host that leaves. Line numbers are 1-based. */
 export interface Form {

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { HaproxyConfig } from "../../../providers/openshift/haproxy/config.ts";
 import { dropHostServers } from "../../../providers/openshift/haproxy/edit.ts";
 import { addHostServers } from "../../../providers/openshift/haproxy/new-servers.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 
 const hostOf = (n: number): HostIdentity => ({ name: `m-${n}.example.com`, addresses: [`192.0.2.1${n}`] });
 const [host, others] = [hostOf(3), [hostOf(1), hostOf(2)]];

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { statsOf } from "../../../providers/openshift/haproxy/stats.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 import { dropServers, endedAs, hasHost, restoreServers, serversFor, serversOf, setDisabled } from "./one-file.ts";
 
 const fixture = (name: string): string =>

@@ -11,7 +11,7 @@ import {
   hostServerEntries,
 } from "../../../providers/openshift/haproxy/edit.ts";
 import { knownLinesOf, restoreHostServers } from "../../../providers/openshift/haproxy/remembered-lines.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 
 const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "haproxy.cfg", text }]);
 

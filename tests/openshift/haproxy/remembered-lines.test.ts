@@ -10,7 +10,7 @@ import {
   knownLinesOf,
   restoreHostServers,
 } from "../../../providers/openshift/haproxy/remembered-lines.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 
 const path = "/etc/haproxy/haproxy.cfg";
 const rememberedHost: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };

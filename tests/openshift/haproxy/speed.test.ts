@@ -4,7 +4,7 @@ import { HaproxyConfig } from "../../../providers/openshift/haproxy/config.ts";
 import { disableHostServers, dropHostServers } from "../../../providers/openshift/haproxy/edit.ts";
 import type { ConfigFile } from "../../../providers/openshift/haproxy/lines.ts";
 import { restoreHostServers, knownLinesOf } from "../../../providers/openshift/haproxy/remembered-lines.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 import { effort } from "../effort.ts";
 
 const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };

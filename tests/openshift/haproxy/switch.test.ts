@@ -5,7 +5,7 @@ import { sniNamesFor } from "../../../providers/openshift/haproxy/binds.ts";
 import { HaproxyConfig } from "../../../providers/openshift/haproxy/config.ts";
 import { dropHostServers } from "../../../providers/openshift/haproxy/edit.ts";
 import { apiLines, servedAlone } from "../../../providers/openshift/haproxy/switch.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 
 const [host, two, three] = [1, 2, 3].map((n): HostIdentity => ({
   name: `master-${n}`,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 import { editInventory } from "../../../providers/openshift/inventory/edit.ts";
 import type { InventoryForm } from "../../../providers/openshift/inventory/model/inventory.ts";
 import { samples } from "../../samples.ts";

@@ -1,5 +1,5 @@
 /** An inventory as one text. */
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 import { type RestoredText, restoreNames } from "../../../providers/openshift/inventory/edit.ts";
 import { readInventory } from "../../../providers/openshift/inventory/file.ts";
 import { namesOfHost } from "../../../providers/openshift/inventory/model/host-names.ts";

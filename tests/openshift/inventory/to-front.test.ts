@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 import { planInventory } from "../../../providers/ansible-inventory/plan.ts";
 import type { Change, World } from "../../../providers/change/world.ts";
-import type { HostIdentity } from "../../../providers/openshift/host/identity.ts";
+import type { HostIdentity } from "../../../providers/openshift/host/addresses.ts";
 import { editInventory } from "../../../providers/openshift/inventory/edit.ts";
 import type { InventoryForm } from "../../../providers/openshift/inventory/model/inventory.ts";
 import {

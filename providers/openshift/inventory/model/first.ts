@@ -1,6 +1,6 @@
 /** Makes a host the first of a group, which openshift-ansible takes for the holder of a certificate authority. */
 import { Refusal } from "../../../text/refusal.ts";
-import type { HostIdentity } from "../../host/identity.ts";
+import type { HostIdentity } from "../../host/addresses.ts";
 import { namesOfHost } from "./host-names.ts";
 import type { Inventory } from "./inventory.ts";
 import type { ResolvedInventory } from "./resolve.ts";

@@ -1,8 +1,7 @@
 /** Under which names an inventory lists a host of the cluster. */
 import { groupBy } from "../../../collections.ts";
 import { Refusal } from "../../../text/refusal.ts";
-import { addressMatcher, canonicalAddress } from "../../host/addresses.ts";
-import type { HostIdentity } from "../../host/identity.ts";
+import { type HostIdentity, addressMatcher, canonicalAddress } from "../../host/addresses.ts";
 import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
 import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
 

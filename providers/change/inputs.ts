@@ -1,7 +1,7 @@
 /** Reads the plain properties of a resource. */
 import { filterKeys, mapValues } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import type { Inputs, ResourceKind } from "./resource-definition.ts";
+import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 
 /** `https://192.168.55.8:2380`, `192.168.55.8:8443`, `192.168.55.8` → `192.168.55.8`. */
 export const addressOfInput = (value: string): string =>

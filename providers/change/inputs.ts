@@ -1,7 +1,6 @@
 /** Reads the plain properties of a resource. */
 import { filterKeys, mapValues } from "../collections.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
-import type { Inputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 
 /** `https://192.168.55.8:2380`, `192.168.55.8:8443`, `192.168.55.8` → `192.168.55.8`. */
 export const addressOfInput = (value: string): string =>
@@ -15,5 +14,7 @@ export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<
   filterKeys(hosts, (name) => !(name in gone));
 
 /** A resource's name in messages: its type, followed by the name of its load balancer if it has one. */
-export const resourceLabel = ({ type }: Pick<ResourceKind, "type">, { loadBalancer }: Inputs): string =>
-  typeof loadBalancer === "string" ? `${type} ${loadBalancer}` : type;
+export const resourceLabel = (
+  { type }: { readonly type: string },
+  { loadBalancer }: Readonly<Record<string, unknown>>,
+): string => (typeof loadBalancer === "string" ? `${type} ${loadBalancer}` : type);

@@ -116,8 +116,11 @@ const nodeOperations = ({ nodesOut }: OlderKeys): Operations<"node"> =>
 
 export function migrateToLedger(keys: OlderKeys, lines: DeclaredLines): Ledger {
   // the member that was stored during a replacement may be the old machine's
-  const identities = mapValues(keys.known, ({ left: _left, marks: _marks, ...identity }, name) =>
-    filterKeys(identity, (key) => key !== "member" || keys.begunReturns[name]?.anew !== true),
+  const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
+    filterKeys(
+      { machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node },
+      (_key, value) => value !== undefined,
+    ),
   );
   let ledger = withDeclaredLines(emptyLedger, lines.masters, lines.etcdHosts);
   ledger = withField(ledger, "identity", identities);

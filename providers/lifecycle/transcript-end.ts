@@ -15,9 +15,7 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
   const { stack } = runOrigin();
   if (begin.stack !== undefined && stack !== undefined && begin.stack !== stack) return false;
-  const types = [...resources, ...[...steps.values()].flatMap((step) => step.begin ?? [])].map(
-    ({ resource }) => resource,
-  );
+  const types = [...resources, ...[...steps.values()].map((step) => step.begin)].map(({ resource }) => resource);
   return types.some((type) => type !== "restore");
 }
 

@@ -6,7 +6,7 @@ import type { Refusal } from "../text/refusal.ts";
 
 export interface DecisionFacts {
   readonly world: World;
-  /** The change for which the world was collected: see `survey.ts`. */
+  /** The change for which the world was collected: see `look-survey.ts`. */
   readonly survey: Change;
   /** The transcript shows that the last `up` did not reach its end. Only read for inherited operations. */
   readonly wasInterrupted: boolean;

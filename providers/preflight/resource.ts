@@ -15,7 +15,7 @@ import { judgeChange } from "./judge.ts";
 import { refuseDeclaredAgain } from "./list-of-masters/changed-list.ts";
 import { refuseEmptyMachines } from "./list-of-masters/new-machines.ts";
 import { refuseOtherReturn } from "./list-of-masters/returning-masters.ts";
-import { surveyHosts } from "./survey.ts";
+import { surveyHosts } from "./look-survey.ts";
 
 export const preflight = {
   type: "Preflight",

@@ -34,7 +34,7 @@ const returns = ["return", "reversal", "replacement"] as const;
 const rejoins = ["rejoin", "late rejoin"] as const;
 
 /** The pairs that need two runs. All others may share one. */
-const conflicts: readonly (readonly [one: readonly Kind[], other: readonly Kind[], code: RefusalCode])[] = [
+const conflicts: readonly (readonly [kinds: readonly Kind[], otherKinds: readonly Kind[], code: RefusalCode])[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
   [returns, ["retirement", "member removal", ...rejoins, "completion"], "return-not-alone"],
   [["rejoin"], ["rejoin"], "join-not-alone"],

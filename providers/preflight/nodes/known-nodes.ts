@@ -54,7 +54,8 @@ export function declaredNodesNow(world: World, change: Change, before: NodeBindi
       [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
     );
     const free = [...fitting].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
-    const { logIn: _logIn, ...bound } = before[name]?.address === address ? before[name] : { address };
+    const bound: NodeBinding = before[name]?.address === address ? { ...before[name] } : { address };
+    delete bound.logIn;
     const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);
     const node = index.byName.get(name) ?? found;
     return node === undefined ? { ...bound, ...line } : { ...line, ...nodeIdentity(node, index) };

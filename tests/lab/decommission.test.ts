@@ -28,6 +28,7 @@ import { ObservedEffects } from "./effects.ts";
 import { assertLabIsClosed } from "./isolation.ts";
 import { nextYearTests } from "./next-year.ts";
 import { bringBack } from "./returns.ts";
+import { assertHalfRetirementIsReversed } from "./reversal.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
   type PulumiRun,
@@ -877,6 +878,9 @@ test(
 nextYearTests(() => stack, everyone);
 
 test("a retired master comes back by its line, beside clients and writers", () => bringBack("master-3", stack));
+
+test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by its line", () =>
+  assertHalfRetirementIsReversed("master-3", stack));
 
 test("destroy harms nothing", async () => {
   const prints = await Promise.all(everyone.map(fingerprintOf));

@@ -23,6 +23,6 @@ export const testFilesOf = (...tiers: readonly Tier[]): string[] =>
     .sort();
 
 /** The stories that `npm run test:lab` runs without arguments. */
-export const mainStories = ["decommission", "drill", "nodes", "replace"].map((name) => `tests/lab/${name}.test.ts`);
+export const mainStories = ["decommission", "drill", "nodes"].map((name) => `tests/lab/${name}.test.ts`);
 
 export const storyName = (path: string): string => basename(path, ".test.ts");

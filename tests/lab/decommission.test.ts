@@ -774,45 +774,49 @@ test("up again has nothing to do", async () => {
   assert.match(again.output, /19 unchanged/);
 });
 
-test("the retired machine is a node of the cluster again, and up leaves it alone: not declared, declared, and once more", async () => {
-  const [name, address] = ["master-3.example.com", "192.168.55.21"];
-  const [inventory, config] = [stackFiles.inventory, stack.config].map((path) => readFileSync(path, "utf8"));
-  // as openshift-ansible joins a node: with a label of its own, and a line in the inventory
-  const unit = "/etc/systemd/system/origin-node.service";
-  const join = `sed -i 's/role=master/role=node/' ${unit} && systemctl daemon-reload && systemctl enable --now origin-node`;
-  assertSucceeded(await runScriptOn("master-3", join));
-  await eventually("it is a Node, and Ready", 120, async () => {
-    const { output } = await runScriptOn("master-0", `oc get node ${name} --no-headers`);
-    return / Ready /.test(output) ? undefined : output;
-  });
-  appendFileSync(stackFiles.inventory, `\n[nodes]\n${name} openshift_node_group_name='node-config-compute'\n`);
-  const seen = async (): Promise<unknown> => [
-    await fingerprintOf("master-3"),
-    (await runScriptOn("master-0", `oc get node ${name} -o jsonpath='{.metadata.uid} {.spec.unschedulable}'`)).output,
-    readFileSync(stackFiles.inventory, "utf8"),
-  ];
-  const before = await seen();
-  const again = await stack.up();
-  assertSucceeded(again);
-  assert.match(again.output, /19 unchanged/);
-  stack.edit((text) =>
-    text.replace("  openshift-masters:nodes:\n", (line) => `${line}    ${name}: { address: ${address} }\n`),
-  );
-  for (const expected of [/1 updated/, /19 unchanged/]) {
-    const declared = await stack.up();
-    assertSucceeded(declared);
-    assert.match(declared.output, expected);
-  }
-  assert.deepEqual(await seen(), before);
+test(
+  "the retired machine is a node of the cluster again, and up leaves it alone: not declared, declared, and once more",
+  onlyWithAll,
+  async () => {
+    const [name, address] = ["master-3.example.com", "192.168.55.21"];
+    const [inventory, config] = [stackFiles.inventory, stack.config].map((path) => readFileSync(path, "utf8"));
+    // as openshift-ansible joins a node: with a label of its own, and a line in the inventory
+    const unit = "/etc/systemd/system/origin-node.service";
+    const join = `sed -i 's/role=master/role=node/' ${unit} && systemctl daemon-reload && systemctl enable --now origin-node`;
+    assertSucceeded(await runScriptOn("master-3", join));
+    await eventually("it is a Node, and Ready", 120, async () => {
+      const { output } = await runScriptOn("master-0", `oc get node ${name} --no-headers`);
+      return / Ready /.test(output) ? undefined : output;
+    });
+    appendFileSync(stackFiles.inventory, `\n[nodes]\n${name} openshift_node_group_name='node-config-compute'\n`);
+    const seen = async (): Promise<unknown> => [
+      await fingerprintOf("master-3"),
+      (await runScriptOn("master-0", `oc get node ${name} -o jsonpath='{.metadata.uid} {.spec.unschedulable}'`)).output,
+      readFileSync(stackFiles.inventory, "utf8"),
+    ];
+    const before = await seen();
+    const again = await stack.up();
+    assertSucceeded(again);
+    assert.match(again.output, /19 unchanged/);
+    stack.edit((text) =>
+      text.replace("  openshift-masters:nodes:\n", (line) => `${line}    ${name}: { address: ${address} }\n`),
+    );
+    for (const expected of [/1 updated/, /19 unchanged/]) {
+      const declared = await stack.up();
+      assertSucceeded(declared);
+      assert.match(declared.output, expected);
+    }
+    assert.deepEqual(await seen(), before);
 
-  writeFileSync(stackFiles.inventory, inventory ?? "");
-  stack.edit(() => config ?? "");
-  assertSucceeded(
-    await runScriptOn("master-3", `systemctl disable --now origin-node && sed -i 's/role=node/role=master/' ${unit}`),
-  );
-  assertSucceeded(await runScriptOn("master-0", `oc delete node ${name}`));
-  assertSucceeded(await stack.up());
-});
+    writeFileSync(stackFiles.inventory, inventory ?? "");
+    stack.edit(() => config ?? "");
+    assertSucceeded(
+      await runScriptOn("master-3", `systemctl disable --now origin-node && sed -i 's/role=node/role=master/' ${unit}`),
+    );
+    assertSucceeded(await runScriptOn("master-0", `oc delete node ${name}`));
+    assertSucceeded(await stack.up());
+  },
+);
 
 test("no secret of the cluster is in history, checkpoints and their copies, in what the runs printed, or in a host's journal", async () => {
   const history = await stack.pulumi("stack", "history", "--json", "--show-secrets=false", "--stack", stack.name);

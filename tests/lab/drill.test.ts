@@ -177,7 +177,7 @@ test("the set of the first `up` boots, and is compared with the cluster of today
   );
 });
 
-test("a broken set is told by its cause, and the doctor knows of it", async () => {
+test("a broken set is told by its cause, and the doctor knows of it", onlyWithAll, async () => {
   await assertBrokenOnesAreTold("master-0");
   const { output } = await stack.own("doctor");
   assert.match(
@@ -186,125 +186,141 @@ test("a broken set is told by its cause, and the doctor knows of it", async () =
   );
 });
 
-test("a set of another cluster with the same authorities is told by the cluster of today", async () => {
+test("a set of another cluster with the same authorities is told by the cluster of today", onlyWithAll, async () => {
   const other = await causeAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
   assert.match(other, /boots, and is a snapshot of another cluster: its namespace kube-system has the uid /);
 });
 
-test("the programs are copied once, from the static pods and the host, and serve when nobody answers", async (context) => {
-  const config = readFileSync(stack.config, "utf8");
-  context.after(() => writeFileSync(stack.config, config));
-  stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
-  // the lab's `openshift` and `oc` are scripts that need more of their host: the drill ends where it tries them
-  const [first, second] = [await stack.own("drill"), await stack.own("drill")];
-  assert.match(first.output, /copying openshift from master-0[^]*copying oc [^]*copying etcd [^]*copying etcdctl /);
-  assert.match(second.output, /^(?![^]*copying)[^]*\noc does not run on this machine \(.*kubectl: No such file/);
-  const kept = (name: string): string =>
-    join(archive, "_programs", name, readdirSync(join(archive, "_programs", name)).sort()[0] ?? "");
-  const sources = {
-    openshift: join(workFolder, "../lab/files/openshift"),
-    oc: join(workFolder, "../lab/files/oc"),
-    etcd: join(stackFiles.programs, "etcd"),
-    etcdctl: join(stackFiles.programs, "etcdctl"),
-  };
-  for (const [name, source] of Object.entries(sources)) {
-    assert.equal(kept(name), join(archive, "_programs", name, sha256Hex(readFileSync(source))));
-    assert.equal(statSync(kept(name)).mode & 0o777, 0o700);
-  }
-  stack.edit((text) => text.replace(/^ {4}user: root\n/m, "$&    port: 9\n"));
-  assert.equal(
-    oneLine((await stack.own("drill")).output).replace(/\[ *\d+ s\]/g, ""),
-    oneLine(second.output).replace(/\[ *\d+ s\]/g, ""),
-  );
+test(
+  "the programs are copied once, from the static pods and the host, and serve when nobody answers",
+  onlyWithAll,
+  async (context) => {
+    const config = readFileSync(stack.config, "utf8");
+    context.after(() => writeFileSync(stack.config, config));
+    stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
+    // the lab's `openshift` and `oc` are scripts that need more of their host: the drill ends where it tries them
+    const [first, second] = [await stack.own("drill"), await stack.own("drill")];
+    assert.match(first.output, /copying openshift from master-0[^]*copying oc [^]*copying etcd [^]*copying etcdctl /);
+    assert.match(second.output, /^(?![^]*copying)[^]*\noc does not run on this machine \(.*kubectl: No such file/);
+    const kept = (name: string): string =>
+      join(archive, "_programs", name, readdirSync(join(archive, "_programs", name)).sort()[0] ?? "");
+    const sources = {
+      openshift: join(workFolder, "../lab/files/openshift"),
+      oc: join(workFolder, "../lab/files/oc"),
+      etcd: join(stackFiles.programs, "etcd"),
+      etcdctl: join(stackFiles.programs, "etcdctl"),
+    };
+    for (const [name, source] of Object.entries(sources)) {
+      assert.equal(kept(name), join(archive, "_programs", name, sha256Hex(readFileSync(source))));
+      assert.equal(statSync(kept(name)).mode & 0o777, 0o700);
+    }
+    stack.edit((text) => text.replace(/^ {4}user: root\n/m, "$&    port: 9\n"));
+    assert.equal(
+      oneLine((await stack.own("drill")).output).replace(/\[ *\d+ s\]/g, ""),
+      oneLine(second.output).replace(/\[ *\d+ s\]/g, ""),
+    );
 
-  cpSync(stackFiles.programs, scratch("mixed"), {
-    recursive: true,
-    verbatimSymlinks: true,
-    filter: (path) => !/etcd(ctl)?$/.test(path),
-  });
-  for (const name of ["etcd", "etcdctl"]) symlinkSync(kept(name), join(scratch("mixed"), name));
-  const booted = await bootedBy("--programs", scratch("mixed"));
-  assert.match(booted.todayUnknown ?? "", /on master-0\.example\.com failed: no SSH connection/);
-  assert.deepEqual(booted.objects[0], { kind: "Nodes", backup: 3 });
-});
+    cpSync(stackFiles.programs, scratch("mixed"), {
+      recursive: true,
+      verbatimSymlinks: true,
+      filter: (path) => !/etcd(ctl)?$/.test(path),
+    });
+    for (const name of ["etcd", "etcdctl"]) symlinkSync(kept(name), join(scratch("mixed"), name));
+    const booted = await bootedBy("--programs", scratch("mixed"));
+    assert.match(booted.todayUnknown ?? "", /on master-0\.example\.com failed: no SSH connection/);
+    assert.deepEqual(booted.objects[0], { kind: "Nodes", backup: 3 });
+  },
+);
 
-test("`backup` changes nothing else, with a line deleted and drift pending; its set counts for the state", async () => {
-  const config = readFileSync(setBackupKey("keep", "1").config, "utf8");
-  const old = await newestSet();
-  assertSucceeded(
-    await runScriptOn(
-      "lb-0",
-      "cp -a /etc/haproxy/haproxy.cfg /root/whole && sed -i /master1/d /etc/haproxy/haproxy.cfg",
-    ),
-  );
-  const hosts = ["master-0", "master-2", "lb-0"];
-  const prints = async (): Promise<string[][]> =>
-    (await Promise.all(hosts.map(fingerprintOf))).map((lines) => lines.filter((line) => !line.startsWith("/backup")));
-  const before = [await prints(), await memberIdsOn("master-0")];
-  const ran = await stack.drop("master-2").own("backup");
-  assertSucceeded(ran);
-  assert.match(ran.output, /is verified, on the hosts and in \S+: 2 masters, 2 members, a snapshot\n/);
-  assert.deepEqual([await prints(), await memberIdsOn("master-0")], before);
-  assertSucceeded(await runScriptOn("lb-0", "mv /root/whole /etc/haproxy/haproxy.cfg"));
+test(
+  "`backup` changes nothing else, with a line deleted and drift pending; its set counts for the state",
+  onlyWithAll,
+  async () => {
+    const config = readFileSync(setBackupKey("keep", "1").config, "utf8");
+    const old = await newestSet();
+    assertSucceeded(
+      await runScriptOn(
+        "lb-0",
+        "cp -a /etc/haproxy/haproxy.cfg /root/whole && sed -i /master1/d /etc/haproxy/haproxy.cfg",
+      ),
+    );
+    const hosts = ["master-0", "master-2", "lb-0"];
+    const prints = async (): Promise<string[][]> =>
+      (await Promise.all(hosts.map(fingerprintOf))).map((lines) => lines.filter((line) => !line.startsWith("/backup")));
+    const before = [await prints(), await memberIdsOn("master-0")];
+    const ran = await stack.drop("master-2").own("backup");
+    assertSucceeded(ran);
+    assert.match(ran.output, /is verified, on the hosts and in \S+: 2 masters, 2 members, a snapshot\n/);
+    assert.deepEqual([await prints(), await memberIdsOn("master-0")], before);
+    assertSucceeded(await runScriptOn("lb-0", "mv /root/whole /etc/haproxy/haproxy.cfg"));
 
-  writeFileSync(stack.config, config);
-  assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
-  // The state's set stays until a newer one has booted.
-  assert.deepEqual(await setsOnBothSides(), [(await newestSet()).name, old.name]);
-  await bootedBy();
-  assertSucceeded(await stack.own("backup"));
-  assert.ok(!(await setsOnBothSides()).includes(old.name));
-  await assertNothingToDo(stack);
-  assertSucceeded(await stack.refresh());
-  assertSucceeded(await stack.up());
-  const now = await newestSet();
-  const { backups, snapshot } = (await stack.outputs()) as {
-    backups: Record<string, { archive: string }>;
-    snapshot: { archive: string };
-  };
-  assert.deepEqual(
-    [backups["master-2.example.com"]?.archive, snapshot.archive],
-    [fileOf(now, "master", "master-2"), fileOf(now, "etcd-snapshot")],
-  );
-  assert.equal((await stack.own("record")).output.match(/– \(backup\) .* done$/gm)?.length, 3);
-});
+    writeFileSync(stack.config, config);
+    assert.deepEqual(await stack.own("backup", "--quiet").then(({ code, output }) => [code, output]), [0, ""]);
+    // The state's set stays until a newer one has booted.
+    assert.deepEqual(await setsOnBothSides(), [(await newestSet()).name, old.name]);
+    await bootedBy();
+    assertSucceeded(await stack.own("backup"));
+    assert.ok(!(await setsOnBothSides()).includes(old.name));
+    await assertNothingToDo(stack);
+    assertSucceeded(await stack.refresh());
+    assertSucceeded(await stack.up());
+    const now = await newestSet();
+    const { backups, snapshot } = (await stack.outputs()) as {
+      backups: Record<string, { archive: string }>;
+      snapshot: { archive: string };
+    };
+    assert.deepEqual(
+      [backups["master-2.example.com"]?.archive, snapshot.archive],
+      [fileOf(now, "master", "master-2"), fileOf(now, "etcd-snapshot")],
+    );
+    assert.equal((await stack.own("record")).output.match(/– \(backup\) .* done$/gm)?.length, 3);
+  },
+);
 
-test("a night without a snapshot removes nothing, and the drill reports the set that it skipped", async () => {
-  const before = await setsOnBothSides();
-  const onAll = (script: string) =>
-    Promise.all(["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, script)));
-  // The snapshot's script asks du for the size of etcd's data.
-  await onAll(
-    'printf \'#!/bin/sh\\ncase "$*" in *-skx*) exit 1 ;; esac; exec /usr/bin/du "$@"\' >/usr/local/sbin/du; chmod +x /usr/local/sbin/du',
-  );
-  const ran = await stack.own("backup", "--quiet").finally(() => onAll("rm /usr/local/sbin/du"));
-  assert.equal(ran.code, 1);
-  assert.match(ran.output, /has 3 masters, 3 members, no snapshot\n$/);
-  const [failed = "", ...others] = await setsOnBothSides();
-  assert.deepEqual(others, before);
-  const drill = await stack.own("drill", "--quiet");
-  assert.deepEqual(
-    [drill.code, drill.output],
-    [0, `Warning: newer sets were skipped: ${failed} has no snapshot of etcd\n`],
-  );
-});
+test(
+  "a night without a snapshot removes nothing, and the drill reports the set that it skipped",
+  onlyWithAll,
+  async () => {
+    const before = await setsOnBothSides();
+    const onAll = (script: string) =>
+      Promise.all(["master-0", "master-1", "master-2"].map((host) => runScriptOn(host, script)));
+    // The snapshot's script asks du for the size of etcd's data.
+    await onAll(
+      'printf \'#!/bin/sh\\ncase "$*" in *-skx*) exit 1 ;; esac; exec /usr/bin/du "$@"\' >/usr/local/sbin/du; chmod +x /usr/local/sbin/du',
+    );
+    const ran = await stack.own("backup", "--quiet").finally(() => onAll("rm /usr/local/sbin/du"));
+    assert.equal(ran.code, 1);
+    assert.match(ran.output, /has 3 masters, 3 members, no snapshot\n$/);
+    const [failed = "", ...others] = await setsOnBothSides();
+    assert.deepEqual(others, before);
+    const drill = await stack.own("drill", "--quiet");
+    assert.deepEqual(
+      [drill.code, drill.output],
+      [0, `Warning: newer sets were skipped: ${failed} has no snapshot of etcd\n`],
+    );
+  },
+);
 
-test("`backup` takes the others where a master is out of service, and keeps that one's archive", async () => {
-  const kept = fileOf(await newestSet(), "master", "master-1");
-  const config = "/etc/origin/master/master-config.yaml";
-  assertSucceeded(await runScriptOn("master-1", `mv ${config} /root/`));
-  const ran = await stack.own("backup", "--quiet");
-  assertSucceeded(await runScriptOn("master-1", `mv /root/master-config.yaml ${config}`));
-  assert.equal(ran.code, 1);
-  assert.match(
-    ran.output,
-    /^master-1\S+ is not backed up: it has no master-config\.yaml.*\nthe set \S+ in \S+ has 2 masters, 3 members, a snapshot\n$/,
-  );
-  assert.ok(existsSync(kept));
-  assert.ok(!existsSync(kept.replaceAll("master-1", "master-0")), "the others are pruned");
-});
+test(
+  "`backup` takes the others where a master is out of service, and keeps that one's archive",
+  onlyWithAll,
+  async () => {
+    const kept = fileOf(await newestSet(), "master", "master-1");
+    const config = "/etc/origin/master/master-config.yaml";
+    assertSucceeded(await runScriptOn("master-1", `mv ${config} /root/`));
+    const ran = await stack.own("backup", "--quiet");
+    assertSucceeded(await runScriptOn("master-1", `mv /root/master-config.yaml ${config}`));
+    assert.equal(ran.code, 1);
+    assert.match(
+      ran.output,
+      /^master-1\S+ is not backed up: it has no master-config\.yaml.*\nthe set \S+ in \S+ has 2 masters, 3 members, a snapshot\n$/,
+    );
+    assert.ok(existsSync(kept));
+    assert.ok(!existsSync(kept.replaceAll("master-1", "master-0")), "the others are pruned");
+  },
+);
 
-test("`up` prunes too, once both of its parts of the set are taken", async () => {
+test("`up` prunes too, once both of its parts of the set are taken", onlyWithAll, async () => {
   await bootedBy();
   const booted = await newestSet();
   assertSucceeded(await stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "again"')).up());
@@ -312,7 +328,7 @@ test("`up` prunes too, once both of its parts of the set are taken", async () =>
   assert.deepEqual(await setsOnBothSides(), [name, booted.name]);
 });
 
-test("with `backup.drill` no member leaves before its encrypted set has booted", async () => {
+test("with `backup.drill` no member leaves before its encrypted set has booted", onlyWithAll, async () => {
   const identity = await generateX25519Identity();
   writeFileSync(scratch("backup.key"), `${identity}\n`);
   writeFileSync(scratch("backup.pub"), await identityToRecipient(identity));

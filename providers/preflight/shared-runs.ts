@@ -13,11 +13,16 @@ import {
   updateOperations,
 } from "../ledger/ledger.ts";
 import { isEmptyMachine } from "../master-return/new-machine/files.ts";
-import { isReachable } from "../openshift/host/facts.ts";
+import { hostAndPort } from "../openshift/etcd/conf.ts";
+import { isAddressOf } from "../openshift/host/addresses.ts";
+import { stayingMasters } from "../openshift/host/change-hosts.ts";
+import { ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
+import { clientUrls } from "../openshift/master/config.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { firstOfList } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { type Situation, settleOperation } from "./decision.ts";
 import { clusterTraceOf } from "./host-identities.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
@@ -77,16 +82,29 @@ export function shareRun(decided: Ledger, situation: Situation, presentNodes: re
     else if (isReturn(operation) && !hasKind(...returns)) updates.set(operation.id, { listsOnly: true });
     if (isDue && waits) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
   }
+  for (const { name } of all.filter((participant) => staysListedAsMember(participant, situation)))
+    left.push(`run \`pulumi up\` again afterwards: it removes ${name} from the lists of etcd members`);
   const sharing = all.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
   return {
     ledger: updateOperations(decided, ({ operation }) => updates.get(operation.id)),
     refusals: [
-      ...refuseConflict(sharing),
+      ...refuseConflict(sharing, situation),
       ...refuseTwiceOnOneHost(sharing, situation),
       ...refuseManyNodes(present.size),
     ],
     left,
   };
+}
+
+/** A master returns without a member, and its retirement has not removed it from the APIs' lists of members. */
+function staysListedAsMember({ name, operation }: Participant, { world, change }: Situation): boolean {
+  if (!isReturn(operation) || operation.roles.includes("etcd")) return false;
+  const identity = identityOf(name, change);
+  return stayingMasters(change).some((master) => {
+    const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
+    const urls = unlessRefused(() => clientUrls(text)) ?? [];
+    return urls.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? ""));
+  });
 }
 
 function asParticipant(listed: ListedOperation, situation: Situation): Participant {
@@ -133,25 +151,27 @@ const describe = (some: readonly Participant[]): string =>
   [...groupBy(some, ({ kind }) => titles[kind])].map(([title, same]) => `${title} of ${namesOf(same)}`).join(" and ");
 
 /** Only the first conflict is reported, since its way out may resolve the others. */
-function refuseConflict(all: readonly Participant[]): Refusal[] {
+function refuseConflict(all: readonly Participant[], situation: Situation): Refusal[] {
   for (const [kinds, otherKinds, code] of conflicts) {
     const arrivals = all.filter(({ kind }) => kinds.includes(kind));
     const others = all.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
     if (arrivals.length === 0 || others.length === 0) continue;
     const first = arrivals.filter((each) => !others.includes(each));
-    const text = `${describe(first)} cannot share a run with ${describe(others)}. ${wayOut(arrivals, others)}`;
+    const text = `${describe(first)} cannot share a run with ${describe(others)}. ${wayOut(arrivals, others, situation)}`;
     return [new Refusal(code, text)];
   }
   return [];
 }
 
-function wayOut(arrivals: readonly Participant[], others: readonly Participant[]): string {
+function wayOut(arrivals: readonly Participant[], others: readonly Participant[], { isFirstRun }: Situation): string {
   const postponed = [others, arrivals].find((some) => some.every(({ isNew }) => isNew));
   if (postponed !== undefined)
     return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
   const lost = arrivals.filter(({ kind }) => kind === "replacement");
+  // without a state, an undeclared master is only retired if it does not answer
+  const turnOff = isFirstRun ? "power it off, " : "";
   if (lost.length > 0)
-    return `Retire the lost machine first: delete the line of ${namesOf(lost)} and run \`pulumi up\`, which may ask for \`host-gone:${lost[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\``;
+    return `Retire the lost machine first: ${turnOff}delete the line of ${namesOf(lost)} and run \`pulumi up\`, which may ask for \`host-gone:${lost[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\``;
   const undo = arrivals.some(({ role }) => role === "etcd") ? "write `etcd: false` into the line" : "delete the line";
   return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
 }

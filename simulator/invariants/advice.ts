@@ -62,6 +62,16 @@ const advice: readonly (readonly [says: RegExp, moveFor: (situation: RefusedRun,
           if (machine) setPower(cluster, Object.assign(machine, { ssh: true }), true);
         }),
     ],
+    [
+      /power it off, delete the line/,
+      ({ message }, name) =>
+        message.includes(`host-gone:${name}`)
+          ? move("power off, and delete the line of", name, (trial) => {
+              setPower(trial.cluster, trial.cluster.machine(name), false);
+              trial.deleteLine(name);
+            })
+          : undefined,
+    ],
     [/[Pp]ut .*back|declare (?:it|them|that)/, declare],
     [
       /[Tt]ake (?:its line|that line|out the line)|delet(?:e|ing) (?:its|the|that) line/,

@@ -1,8 +1,10 @@
 /** An interrupted operation that meets another one is finished, or the plan says that another run is needed. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { newMachineRisk } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
+import { addMaster, reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { assertNoAction, assertNoUpdate, masterName, oneLineOf, quickUp, refusalOfUp } from "../simulation/support.ts";
 import { beforeArrival } from "./stories.ts";
@@ -46,4 +48,35 @@ it("a half-retired master cannot return with `etcd: false` while etcd has its me
   assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /restore it without `etcd: false`/);
   await quickUp(stack.putLine(m3));
   assert.match((await quickUp(stack.putLine(m3, { etcd: false }))).actions.join(), /remove-member/);
+});
+
+it("a replacement that continues with `etcd: false` says that the next run cleans the lists of members", async () => {
+  const stack = await adoptedStack();
+  stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
+  await quickUp(stack, killAt("join-member"));
+  const run = await stack.putLine(m3, { etcd: false }).mustUp();
+  assert.match(oneLineOf(run.plan), /again afterwards: it removes master-3\S* from the lists of etcd members/);
+  assert.ok((await quickUp(stack)).actions.includes("edit master-0 master-config.yaml"));
+  await assertNoAction(stack);
+});
+
+it("a lost state, a lost machine and a half-finished retirement have a way out", async () => {
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  await quickUp(stack.deleteLine(m3), killAt("remove-member"));
+  const accepted = [...smallCluster, newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m4)))];
+  stack.restoreState();
+  assert.match(await refusalOfUp(stack.acknowledge(...accepted)), /power it off, delete the line of master-4/);
+  setPower(stack.cluster, stack.cluster.machine(m4), false);
+  await quickUp(stack.deleteLine(m4).acknowledge(...accepted, `host-gone:${m4}`));
+  setPower(stack.cluster, stack.cluster.machine(m4), true);
+  assert.ok((await quickUp(stack.putLine(m4).acknowledge(...accepted))).actions.includes("join-member master-4"));
+  await assertNoAction(stack);
+});
+
+it("a retired master's line does not adopt another master at its address", async () => {
+  const stack = await beforeArrival("return");
+  const { name, address } = addMaster(stack.cluster, { ...site.master(5), address: site.master(3).address });
+  assert.match(await refusalOfUp(stack), /its address now belongs to another master, the Node master-5/);
+  await quickUp(stack.deleteLine(m3).putLine(name, { address }));
+  await assertNoAction(stack);
 });

@@ -3,9 +3,11 @@ import type { PreflightCheck } from "../../change/judgement.ts";
 import { membersFitting, stayingEtcd } from "../../change/members.ts";
 import { retiredWhen } from "../../change/returns.ts";
 import type { Change, World } from "../../change/world.ts";
-import { type Ledger, removalsOn } from "../../ledger/ledger.ts";
+import { type Ledger, type Removal, removalsOn } from "../../ledger/ledger.ts";
 import { stayingHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../openshift/host/facts.ts";
+import { nodeNameOf } from "../../openshift/host/identity.ts";
+import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";
 
@@ -32,9 +34,11 @@ export function refuseDeclaredAgain(
   before: HostAddresses | undefined,
   stored: Ledger,
 ): Refusal[] {
-  return Object.entries(removalsOn(stored, "master")).flatMap(([name, { address, left }]) => {
+  return Object.entries(removalsOn(stored, "master")).flatMap(([name, removal]) => {
+    const { address, left } = removal;
+    if (!isNewMaster(name, change, before)) return [];
     const hadMember = stored.hosts[name]?.identity?.member !== undefined;
-    if (!isNewMaster(name, change, before) || !hasLeftCluster(name, world, change, hadMember)) return [];
+    if (!hasLeftCluster(name, world, change, hadMember)) return refuseOtherMaster(name, removal, change, stored);
     const why =
       stayingHosts(change)[name]?.address === address
         ? ", and is a Node that is no master now: take"
@@ -45,6 +49,21 @@ export function refuseDeclaredAgain(
       { about: name },
     );
   });
+}
+
+/** Another master was set up at the retired one's address. The old line must not become that master's. */
+function refuseOtherMaster(
+  name: string,
+  { address, left, inherited }: Removal,
+  change: Change,
+  stored: Ledger,
+): Refusal[] {
+  const [was, is] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
+  // the first releases did not store the name of a Node
+  if (inherited === true || is === was || is === name || stayingHosts(change)[name]?.address !== address) return [];
+  const other = escapeControls(is);
+  const text = `${name} was retired ${retiredWhen(left)}, and its address now belongs to another master, the Node ${other}. Take that line out, and declare that master under its own name: \`${other}: { address: ${address} }\``;
+  return [new Refusal("declared-again", text, { about: name })];
 }
 
 /** Judged by the etcd member if the host had one, since a Node may register itself again. */

@@ -8,6 +8,7 @@ import { filterKeys, mapValues } from "../collections.ts";
 import { hostServerEntries } from "../openshift/haproxy/edit.ts";
 import { type KnownLines, knownLinesOf } from "../openshift/haproxy/remembered-lines.ts";
 import { identityAtBalancer, switchableLines } from "../openshift/haproxy/switch.ts";
+import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { returningHosts, returningMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
@@ -35,29 +36,33 @@ export const planPoolsIn: Planner = (world, change) => {
           `${name} cannot be put back into the pools of ${balancer}: ${why}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
           { about: `${name} ${balancer}` },
         );
-    // a killed retirement may have left it drained; on a new machine it is kept out until now
-    const out = names.filter(
-      (name) => isOutOfPool(world, after, balancer, name) || poolsToLeave(name, world, change).includes(balancer),
-    );
-    const back = out.map((name): Step => {
+    const putBack = (name: string): Step => {
       const title = `put ${name} back into the pools`;
       return { do: "put-back", host: balancer, balancer, node: identityOf(name, change), title };
-    });
-    return [...(step ? [step] : []), ...back];
+    };
+    // this run disables a new machine in the file: that is undone first, so that the file is as the edit expects it
+    const keptOut = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
+    // a killed run may have left a master disabled
+    const leftOut = names.filter((name) => isOutOfPool(world, after, balancer, name));
+    return [...keptOut.map(putBack), ...(step ? [step] : []), ...leftOut.map(putBack)];
   });
 };
 
-/** Where the masters' server lines stood, by the newest copy of each file that has some. */
+/** Where the masters' server lines stood, by the newest text of each file that has lines of the most masters. */
 function formerLines(balancer: string, world: World, change: Change): KnownLines {
   const facts = answeredBalancer(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
   const former = facts.config.withTexts(({ path, text }) => {
-    const hasServers = (copy: string): boolean => {
+    const countMasters = (copy: string): number => {
       const config = facts.config.withTexts((file) => (file.path === path ? copy : file.text));
-      const servers = unlessRefused(() => identities.flatMap((host) => hostServerEntries(config, host)));
-      return servers?.some(({ file }) => file === path) === true;
+      const isListed = (host: HostIdentity): boolean =>
+        hostServerEntries(config, host).some(({ file }) => file === path);
+      return unlessRefused(() => identities.filter(isListed).length) ?? 0;
     };
-    return hasServers(text) ? text : (keptTextsOf(balancer, path, world).find(hasServers) ?? text);
+    if (countMasters(text) === identities.length) return text;
+    const texts = [text, ...keptTextsOf(balancer, path, world)];
+    const counts = texts.map(countMasters);
+    return texts[counts.indexOf(Math.max(...counts))] ?? text;
   });
   return knownLinesOf(former, identities);
 }

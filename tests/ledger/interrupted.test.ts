@@ -80,3 +80,11 @@ it("a retired master's line does not adopt another master at its address", async
   await quickUp(stack.deleteLine(m3).putLine(name, { address }));
   await assertNoAction(stack);
 });
+
+it("a replacement counts the member of a half-retired master that returns in the same run", async () => {
+  const stack = await adoptedStack();
+  await quickUp(stack.deleteLine(m2), killAt("drain"));
+  stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
+  assert.ok((await quickUp(stack.putLine(m2))).actions.includes("join-member master-3"));
+  await assertNoAction(stack);
+});

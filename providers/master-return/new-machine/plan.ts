@@ -7,8 +7,8 @@ import { filterKeys, mapValues } from "../../collections.ts";
 import { poolsToLeave } from "../../load-balancer-pool/plan-in.ts";
 import { describeTakeOut } from "../../load-balancer-pool/plan.ts";
 import type { HostIdentity } from "../../openshift/host/addresses.ts";
-import { withLeaving, withReturning } from "../../openshift/host/change-edits.ts";
-import { returningHosts, returningMasters, stayingMasters } from "../../openshift/host/change-hosts.ts";
+import { withLeaving, withReturning, withStaying } from "../../openshift/host/change-edits.ts";
+import { returningHosts, returningMasters, stayingHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { hostApiPort, identityOf } from "../../openshift/host/identity.ts";
 import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
@@ -116,7 +116,12 @@ export function withoutLostMember(name: string, world: World, change: Change): W
 export function losingMember(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
   const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));
-  return withLeaving({ ...withReturning(change, {}), settings: { ...change.settings, acknowledge } }, leaves);
+  // a half-retired master that returns in the same run still has its member, which counts for the quorum
+  const halfRetired = mapValues(returningHosts(change), ({ address, roles, wasOut }) =>
+    wasOut ? undefined : { address, roles },
+  );
+  const others = withStaying(withReturning(change, {}), { ...stayingHosts(change), ...halfRetired });
+  return withLeaving({ ...others, settings: { ...change.settings, acknowledge } }, leaves);
 }
 
 export function lostMemberSteps(of: string, world: World, change: Change): Step[] {

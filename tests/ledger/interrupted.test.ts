@@ -88,3 +88,10 @@ it("a replacement counts the member of a half-retired master that returns in the
   assert.ok((await quickUp(stack.putLine(m2))).actions.includes("join-member master-3"));
   await assertNoAction(stack);
 });
+
+it("a master without a member is replaced without a state", async () => {
+  const stack = await adoptedStack({ members: [site.master(0), site.master(1), site.etcd(2)] });
+  stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m2)))).restoreState();
+  assert.ok((await quickUp(stack)).actions.includes("restore-node master-2"));
+  await assertNoAction(stack);
+});

@@ -9,7 +9,7 @@ import { missingMasters } from "../../../ansible-inventory/plan-return.ts";
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
 import { canonicalAddress } from "../../../openshift/host/addresses.ts";
-import { stayingAs } from "../../../openshift/host/change-hosts.ts";
+import { returningMasters, stayingAs } from "../../../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../../openshift/host/facts.ts";
 import { masterPaths } from "../../../openshift/host/paths.ts";
 import { isAddress, isHostName } from "../../../settings.ts";
@@ -40,6 +40,11 @@ export interface UndeclaredVerdict {
 export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
   hostsBehindSightings(undeclaredSightings(world, change, known));
 
+const declaredMasters = (change: Change): HostAddresses => ({
+  ...stayingAs(change, "master"),
+  ...returningMasters(change),
+});
+
 const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
   all.some(({ place }) => places.includes(place));
 
@@ -60,7 +65,7 @@ export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => a
 /** The undeclared masters that can be looked at: those with a name and one address. */
 export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
-    undeclaredHosts(world, change, stayingAs(change, "master"))
+    undeclaredHosts(world, change, declaredMasters(change))
       .filter(
         (undeclared) =>
           isNamedMaster(undeclared) && !isSeenIn(undeclared, "new") && whyUnclear(undeclared, change) === undefined,
@@ -78,7 +83,7 @@ export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
 
 /** Judges undeclared masters and mere mentions; an undeclared member alone is refused by the check of members. */
 export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
-  undeclaredHosts(world, change, stayingAs(change, "master")).flatMap(
+  undeclaredHosts(world, change, declaredMasters(change)).flatMap(
     (undeclared) => judgeUndeclaredHost(undeclared, world, change) ?? [],
   );
 

@@ -72,6 +72,8 @@ const outSchema = z.object({
   /** The labels and taints of the master's Node at that time. */
   marks: nodeMarksSchema.optional(),
   hadMember: z.literal(true).optional(),
+  /** The retirement gives up a replacement, which may not have removed this member of the lost machine yet. */
+  lostMember: z.string().optional(),
 });
 
 /** What a master's return has to remember. */

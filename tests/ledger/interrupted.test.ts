@@ -95,3 +95,12 @@ it("a master without a member is replaced without a state", async () => {
   assert.ok((await quickUp(stack)).actions.includes("restore-node master-2"));
   await assertNoAction(stack);
 });
+
+it("a replacement that is given up and then taken up again still removes the lost member", async () => {
+  const stack = await adoptedStack();
+  stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
+  await quickUp(stack, killAt("take-out"));
+  await quickUp(stack.deleteLine(m3), killAt("drain"));
+  assert.ok((await quickUp(stack.putLine(m3))).actions.includes("join-member master-3"));
+  await assertNoAction(stack);
+});

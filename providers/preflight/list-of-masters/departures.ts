@@ -126,6 +126,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
     ...(isReachable(time) && /^\d{1,12}$/.test(String(time.identity.time)) && { left: String(time.identity.time) }),
     ...(marks && { marks }),
     ...(hadMember && { hadMember }),
+    ...(isReturn(last) && isUnfinished(last) && last.lostMember !== undefined && { lostMember: last.lostMember }),
   };
 }
 

@@ -78,7 +78,8 @@ function reverse(name: string, retirement: Removal, situation: Situation): Retur
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
   const { address, left = "0", marks } = retirement;
   const operation = { ...newReturn(name, address, hadMember, situation), left, wasOut, ...(marks && { marks }) };
-  if (isEmpty(name, situation)) return onEmptyMachine(name, operation, situation);
+  const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
+  if (hasLostMember || isEmpty(name, situation)) return onEmptyMachine(name, operation, situation);
   if (wasOut) return operation;
   const isWhole = isInService(name, situation) && !isMissingFromLists(name, situation);
   return isWhole || isReinstalled(name, identity, situation) ? undefined : operation;

@@ -1,6 +1,6 @@
 /** Plans the removal of members, one after the other, and the edits of etcd.conf on the hosts that stay. */
 import { comingMembers, joiningMember } from "../change/joining.ts";
-import { observedMembers, removalQuestion, stayingEtcd } from "../change/members.ts";
+import { hasMember, observedMembers, removalQuestion, stayingEtcd } from "../change/members.ts";
 import {
   type ListEditor,
   editedList,
@@ -17,7 +17,7 @@ import type { ListedMember } from "../openshift/etcd/answers.ts";
 import { type ConfReader, addInitialMember, dropMember, hostAndPort, initialCluster } from "../openshift/etcd/conf.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../openshift/etcd/quorum.ts";
 import { type HostIdentity, isAddressOf } from "../openshift/host/addresses.ts";
-import { leavingAs, stayingAs, staysAs } from "../openshift/host/change-hosts.ts";
+import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import type { FileFacts } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { etcdUnit, masterPaths } from "../openshift/host/paths.ts";
@@ -187,13 +187,19 @@ export const initialClusterEditor = (reader: ConfReader, world: World, change: C
   drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
 });
 
-/** ETCD_INITIAL_CLUSTER of the hosts that stay. */
+/** Masters whose members an interrupted run has added already, while another member is still to come. */
+const joinedEarlier = (world: World, change: Change): string[] =>
+  comingMembers(change).length < 2
+    ? []
+    : rejoiningMasters(change).filter((host) => hasMember(host, world, change) === true);
+
+/** ETCD_INITIAL_CLUSTER of the hosts that have a member and keep it. */
 export const planConfEdits: Planner = (world, change) =>
-  Object.keys(stayingAs(change, "etcd")).flatMap((host): Step[] => {
+  [...Object.keys(stayingAs(change, "etcd")), ...joinedEarlier(world, change)].flatMap((host): Step[] => {
     const { file, reader } = etcdConfOf(world, host);
     const list = editedList(host, file, change, {
       ...initialClusterEditor(reader, world, change),
-      coming: comingMembers(change),
+      coming: comingMembers(change).filter((name) => name !== host),
     });
     if (list === undefined) return [];
     const title = `${listEditInWords(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;

@@ -104,3 +104,11 @@ it("a replacement that is given up and then taken up again still removes the los
   assert.ok((await quickUp(stack.putLine(m3))).actions.includes("join-member master-3"));
   await assertNoAction(stack);
 });
+
+it("a master whose rejoin was interrupted gets the next joining member in its etcd.conf", async () => {
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  await quickUp(stack.putLine(m2, { etcd: false }).putLine(m3, { etcd: false }));
+  await quickUp(stack.putLine(m3), killAt("restart-master"));
+  assert.ok((await quickUp(stack.putLine(m2))).actions.includes("edit master-3 etcd.conf"));
+  await assertNoAction(stack);
+});

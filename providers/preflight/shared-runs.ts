@@ -38,10 +38,19 @@ type Arrival = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" 
 const returns = ["return", "reversal", "replacement"] as const;
 const rejoins = ["rejoin", "late rejoin"] as const;
 
+type Conflict = readonly [
+  kinds: readonly Kind[],
+  otherKinds: readonly Kind[],
+  code: RefusalCode,
+  unless?: (arrival: Participant, situation: Situation) => boolean,
+];
+
 /** The pairs that need two runs. All others may share one. */
-const conflicts: readonly (readonly [kinds: readonly Kind[], otherKinds: readonly Kind[], code: RefusalCode])[] = [
+const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
   [returns, ["retirement", "member removal", ...rejoins, "completion"], "return-not-alone"],
+  // a returning master is added to the lists of the remaining masters only; a lost one is still in all lists
+  [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoins, ["retirement", "member removal"], "join-not-alone"],
   [[...returns, ...rejoins], ["node retirement"], "node-not-alone"],
@@ -97,8 +106,14 @@ export function shareRun(decided: Ledger, situation: Situation, presentNodes: re
 }
 
 /** A master returns without a member, and its retirement has not removed it from the APIs' lists of members. */
-function staysListedAsMember({ name, operation }: Participant, { world, change }: Situation): boolean {
-  if (!isReturn(operation) || operation.roles.includes("etcd")) return false;
+const staysListedAsMember = ({ name, operation }: Participant, situation: Situation): boolean =>
+  isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, situation);
+
+function isListedReplacement({ name, kind }: Participant, situation: Situation): boolean {
+  return kind === "replacement" && isListedAsMember(name, situation);
+}
+
+function isListedAsMember(name: string, { world, change }: Situation): boolean {
   const identity = identityOf(name, change);
   return stayingMasters(change).some((master) => {
     const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
@@ -152,8 +167,8 @@ const describe = (some: readonly Participant[]): string =>
 
 /** Only the first conflict is reported, since its way out may resolve the others. */
 function refuseConflict(all: readonly Participant[], situation: Situation): Refusal[] {
-  for (const [kinds, otherKinds, code] of conflicts) {
-    const arrivals = all.filter(({ kind }) => kinds.includes(kind));
+  for (const [kinds, otherKinds, code, unless] of conflicts) {
+    const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, situation) !== true);
     const others = all.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
     if (arrivals.length === 0 || others.length === 0) continue;
     const first = arrivals.filter((each) => !others.includes(each));

@@ -1,10 +1,12 @@
 /** An interrupted operation that meets another one is finished, or the plan says that another run is needed. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
 import { addMaster, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import { textOf } from "../../simulator/model/machine.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { assertNoAction, assertNoUpdate, masterName, oneLineOf, quickUp, refusalOfUp } from "../simulation/support.ts";
 import { beforeArrival } from "./stories.ts";
@@ -110,5 +112,16 @@ it("a master whose rejoin was interrupted gets the next joining member in its et
   await quickUp(stack.putLine(m2, { etcd: false }).putLine(m3, { etcd: false }));
   await quickUp(stack.putLine(m3), killAt("restart-master"));
   assert.ok((await quickUp(stack.putLine(m2))).actions.includes("edit master-3 etcd.conf"));
+  await assertNoAction(stack);
+});
+
+it("a retired and a half-retired master return one after the other, and list each other", async () => {
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  await quickUp(stack.deleteLine(m2));
+  await quickUp(stack.deleteLine(m3), killAt("cordon"));
+  assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /undo the change to the line of master-2/);
+  await quickUp(stack.deleteLine(m2));
+  await quickUp(stack.putLine(m2));
+  assert.ok(textOf(stack.cluster.machine(m3), masterPaths.masterConfig)?.includes(m2));
   await assertNoAction(stack);
 });

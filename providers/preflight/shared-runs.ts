@@ -79,13 +79,15 @@ export function shareRun(decided: Ledger, situation: Situation, presentNodes: re
     .map((listed) => asParticipant(listed, situation));
   const hasKind = (...kinds: readonly Kind[]): boolean => all.some(({ kind }) => kinds.includes(kind));
   const hasOthers = all.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
+  const hasReturn = all.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
   const updates = new Map<string, OperationUpdate>();
   const left: string[] = [];
   for (const { name, kind, operation } of all) {
-    if (kind !== "completion" || !hasOthers) continue;
+    const followsReturn = hasReturn && operation.followUp === true;
+    if (kind !== "completion" || !(hasOthers || followsReturn)) continue;
     const isDue = !isReturn(operation) || isMissingFromLists(name, situation) || isDisabledInPools(name, situation);
     // the master works, so its lists can wait for what is more urgent
-    const waits = hasKind("replacement") || (hasKind(...returns) && operation.followUp === true);
+    const waits = hasKind("replacement") || followsReturn;
     if (!isDue) updates.set(operation.id, settleOperation(operation, situation));
     else if (waits) updates.set(operation.id, { state: "waiting" });
     else if (isReturn(operation) && !hasKind(...returns)) updates.set(operation.id, { listsOnly: true });

@@ -122,6 +122,21 @@ it("a retired and a half-retired master return one after the other, and list eac
   assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /undo the change to the line of master-2/);
   await quickUp(stack.deleteLine(m2));
   await quickUp(stack.putLine(m2));
-  assert.ok(textOf(stack.cluster.machine(m3), masterPaths.masterConfig)?.includes(m2));
+  assert.ok(textOf(stack.cluster.machine(m3), masterPaths.masterConfig).includes(m2));
+  await assertNoAction(stack);
+});
+
+it("a master whose return left a node behind is edited as a remaining master by the next return", async () => {
+  const stack = await adoptedStack({ members: [site.master(0), site.master(1), site.etcd(2)] });
+  await quickUp(
+    stack
+      .acknowledge(...smallCluster)
+      .deleteLine(m2)
+      .deleteLine(m3),
+  );
+  setPower(stack.cluster, stack.cluster.machine(site.node(0).name), false);
+  await quickUp(stack.putLine(m2));
+  await quickUp(stack.putLine(m3), killAt("restore-node", "after"));
+  assert.ok((await quickUp(stack)).actions.includes("edit master-2 master.env"));
   await assertNoAction(stack);
 });

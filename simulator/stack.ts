@@ -122,7 +122,8 @@ export class Stack {
   restoreState(state: StackState = emptyState): this {
     this.state = state;
     // between that state and the configuration, every line may be new
-    for (const history of Object.values(this.#histories)) history.settled = [];
+    for (const history of Object.values(this.#histories))
+      Object.assign(history, { settled: [], forgotten: [...history.turnedOff] });
     return this;
   }
 
@@ -171,8 +172,9 @@ export class Stack {
     this.state = done.state;
     const { steps, stoppedAt, isKilled } = interrupter;
     const succeeded = done.refusal === "" && done.error === "" && !isKilled;
-    const isAdoptionPutOff = /again\s+afterwards:\s+it\s+adds/.test(`${shown?.page ?? ""} ${done.page}`);
-    if (succeeded && options.targets === undefined && !isAdoptionPutOff) auditor.afterSuccess();
+    const pages = `${shown?.page ?? ""} ${done.page}`;
+    const isAdoptionPutOff = /again\s+afterwards:\s+it\s+adds/.test(pages);
+    if (succeeded && options.targets === undefined && !isAdoptionPutOff) auditor.afterSuccess(pages);
     return {
       ...done,
       plan: shown?.page ?? "",

@@ -25,7 +25,7 @@ import { checkReturns } from "./list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkLeavingNodes, checkPoolsOfNodes, checkRoutersElsewhere } from "./nodes/checks.ts";
-import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
+import { checkControllersLease, checkDisabledControllers, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
 import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "./other-files.ts";
 import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "./reaching-the-hosts/clocks.ts";
@@ -111,6 +111,7 @@ export function judgeChange(
     checkUnmarkedNotes,
     checkLeftovers,
     checkControllersLease,
+    checkDisabledControllers,
     checkGoneHosts,
     checkWaitingRestarts,
     checkEarlyAcceptance,

@@ -1,4 +1,4 @@
-/** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease, and restarts that were put off. */
+/** Checks that refuse nothing: notes on hosts that are gone, on the controllers, and on restarts that were put off. */
 import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
 import type { PreflightCheck } from "../change/judgement.ts";
@@ -12,10 +12,12 @@ import {
   removedMembers,
   retiredMasters,
   retiringHosts,
+  stayingMasters,
 } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
 import { hostsInBrief } from "../pages/outline.ts";
+import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls } from "../text/quote.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
@@ -101,3 +103,13 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
     ],
   };
 };
+
+/** An administrator may have disabled them, or a retirement whose state is lost. Only a person can tell which. */
+export const checkDisabledControllers: PreflightCheck = (world, change) => ({
+  left: stayingMasters(change).flatMap((name) => {
+    const facts = world.hosts[name];
+    const { manifest } = controllersPod;
+    if (!isReachable(facts) || facts.pods.includes(manifest) || !facts.disabledPods.includes(manifest)) return [];
+    return `the controllers of ${name} are disabled: to start them, move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
+  }),
+});

@@ -7,6 +7,7 @@ const codesBySection = {
     "nobody-answers",
     "host-unreachable",
     "leaving-unreachable",
+    "gone-host-running",
     "known-hosts",
     "private-key",
     "ssh-config",

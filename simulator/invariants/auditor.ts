@@ -23,6 +23,8 @@ interface History {
   settled: DeclaredRole[];
   /** What runs have turned off, and nobody has turned on again. */
   turnedOff: Part[];
+  /** Those of `turnedOff` that the state may not know of, because it was lost or replaced since. */
+  forgotten: Part[];
   /** Its lines have changed, and no `up` has succeeded since. */
   isChanging: boolean;
 }
@@ -60,12 +62,14 @@ class Watched {
       everDeclared: [],
       settled: [],
       turnedOff: [],
+      forgotten: [],
       isChanging: false,
     });
     history.isChanging ||= history.settled.join() !== this.declared.join();
     history.everDeclared = [...new Set([...history.everDeclared, ...this.declared])];
     history.settled = history.settled.filter((role) => this.declared.includes(role));
     history.turnedOff = history.turnedOff.filter((part) => !this.parts.has(part));
+    history.forgotten = history.forgotten.filter((part) => history.turnedOff.includes(part));
     this.history = history;
   }
 
@@ -150,9 +154,14 @@ export class Auditor {
     return Object.values(exceptions).some((applies) => applies(effect));
   }
 
-  /** After a whole, successful `up`. */
-  afterSuccess(): void {
+  /** After a whole, successful `up`. @param pages what it has printed */
+  afterSuccess(pages: string): void {
     for (const watched of this.#watched) {
+      // Without the state, disabled controllers look like an administrator's maintenance: reporting them is enough.
+      const { history, machine } = watched;
+      const isReported = pages.replaceAll(/\s+/g, " ").includes(`the controllers of ${machine.name} are disabled`);
+      if (isReported && history.forgotten.includes("controllers"))
+        history.turnedOff = history.turnedOff.filter((part) => part !== "controllers");
       Object.assign(watched.history, { settled: [...watched.declared], isChanging: false });
       // A node whose line is put back stays as it is; the plan lists what to undo.
       if (!watched.declared.includes("masters")) continue;

@@ -550,6 +550,14 @@ export const unreachable = (world: World, name: string): World => {
   };
 };
 
+/** A host that does not answer, and whose Node is no longer Ready. */
+export function poweredOff(world: World, name: string): World {
+  const { cluster } = world;
+  if (!("nodes" in cluster)) return unreachable(world, name);
+  const nodes = cluster.nodes.map((node) => (node.name === name ? { ...node, ready: false } : node));
+  return { ...unreachable(world, name), cluster: { ...cluster, nodes } };
+}
+
 type FileKey = keyof MasterFacts["files"];
 /** Changes the text of a master's file. */
 export const withFile = (world: World, name: string, key: FileKey, edit: (text: string) => string): World =>

@@ -200,7 +200,7 @@ test("the holder of the certificate authorities, where there are two different o
   });
 });
 
-test("a leaving host that is gone, unless it is acknowledged", async () => {
+test("a leaving master without SSH, also with `host-gone` while it is running", async () => {
   inside("master-3", "systemctl stop ssh.socket ssh.service 2>/dev/null || systemctl stop ssh");
   try {
     const ran = await stack.preview();
@@ -209,9 +209,9 @@ test("a leaving host that is gone, unless it is acknowledged", async () => {
     await withStackConfig(
       (text) => text.replace("acknowledge: []", "acknowledge: ['host-gone:master-3.example.com']"),
       async () => {
-        const allowed = await stack.preview();
-        assert.equal(allowed.code, 0, allowed.output);
-        assert.doesNotMatch(allowed.output, /master-3\.example\.com: (back up|API off|controllers off)/);
+        const running = await stack.preview();
+        assert.notEqual(running.code, 0);
+        assert.match(running.output, /is acknowledged, but the master is still running/);
       },
     );
   } finally {

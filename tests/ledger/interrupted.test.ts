@@ -140,3 +140,19 @@ it("a master whose return left a node behind is edited as a remaining master by 
   assert.ok((await quickUp(stack)).actions.includes("edit master-2 master.env"));
   await assertNoAction(stack);
 });
+
+it("a leftover `host-gone` does not start the retirement of a running master", async () => {
+  const stack = (await adoptedStack()).acknowledge(`host-gone:${m3}`).deleteLine(m3);
+  stack.cluster.machine(m3).ssh = false;
+  assert.match(await refusalOfUp(stack), /is still running: .* Repair SSH to it, or power the machine off/);
+  setPower(stack.cluster, stack.cluster.machine(m3), false);
+  assert.ok((await quickUp(stack)).actions.some((action) => action.startsWith("remove-member")));
+});
+
+it("after a lost state, the plan reports the controllers that a killed retirement has disabled", async () => {
+  const stack = await adoptedStack();
+  await quickUp(stack.deleteLine(m3), killAt("disable-manifest", "after"));
+  const run = await stack.restoreState().putLine(m3).mustUp();
+  assert.match(oneLineOf(run.plan), /the controllers of master-3\S+ are disabled: to start them, move /);
+  assert.deepEqual(run.actions, []);
+});

@@ -26,6 +26,7 @@ import {
   mastersOf,
   memberIdOf,
   nodeAddresses,
+  poweredOff,
   removalPlanOf,
   sha256OfText,
   swap,
@@ -843,7 +844,7 @@ describe("the certificate authorities", () => {
 
   describe("the holder is gone", () => {
     const acknowledged = removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change;
-    const gone = unreachable(world, master(0));
+    const gone = poweredOff(world, master(0));
     it("and that cannot be acknowledged", () => refused(refusals(gone, acknowledged), lostAuthorities(0)));
     it("but by its own name: told, with what is left to do", () => {
       const lossy = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
@@ -1015,7 +1016,7 @@ describe("what may pass by itself, and nothing else", () => {
 
 describe("the leaving host is gone", () => {
   const { world: whole } = removalPlanOf(4, [3]);
-  const world = unreachable(whole, master(3));
+  const world = poweredOff(whole, master(3));
   it("one that was retired earlier need not answer, once neither etcd nor the cluster knows it", () => {
     const forgotten = withCluster(
       withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })),

@@ -11,6 +11,7 @@ import {
   healthyWorld,
   master,
   mastersOf,
+  poweredOff,
   removalPlanOf,
   unreachable,
   withCluster,
@@ -24,7 +25,7 @@ const notesOf = (check: typeof checkGoneHosts, world: World, change: Change, bef
 
 describe("a host that is gone", () => {
   const acknowledged = (n: number) => removalPlanOf(4, [n], [`host-gone:${master(n)}`]).change;
-  const without = (n: number) => unreachable(healthyWorld(4, [master(n)]), master(n));
+  const without = (n: number) => poweredOff(healthyWorld(4, [master(n)]), master(n));
 
   it("one line: all that is skipped on it, and what to do when it comes back", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [

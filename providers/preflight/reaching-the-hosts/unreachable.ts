@@ -7,6 +7,7 @@ import { withLeaving } from "../../openshift/host/change-edits.ts";
 import {
   leavesAs,
   leavingHosts,
+  leavingMasters,
   retiringHosts,
   stayingAs,
   stayingMasters,
@@ -101,8 +102,25 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
         `${name} is no member of etcd any more and cannot be reached (${why}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
       );
   }
-  return { refusals, notes };
+  return {
+    refusals,
+    passing: leavingMasters(change).flatMap((name) => refuseStillRunning(name, world, change)),
+    notes,
+  };
 };
+
+/**
+ * A running API keeps its address in the `kubernetes` service, so the retirement would fail halfway. The cluster needs
+ * up to 40 s to notice that a machine is off.
+ */
+function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
+  const cluster = ifReachable(world.cluster);
+  if (cluster === undefined || !isAcceptedGone(name, world, change)) return [];
+  const isReady = cluster.nodes.some((node) => node.name === name && node.ready);
+  if (!isReady || !cluster.endpoints.addresses.includes(leavingHosts(change)[name]?.address ?? "")) return [];
+  const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off`;
+  return [new Refusal("gone-host-running", text, { about: name })];
+}
 
 /** A host that was retired earlier need not answer any more, once neither etcd nor the cluster knows it. */
 export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {

@@ -150,7 +150,7 @@ export function masterFacts(stdout: string): MasterFacts {
   };
   const { etcd, seen } = readEtcd(parts);
   const etcdService = readService(parts, etcdUnit);
-  const finished = partLines(parts.get("finished"));
+  const finished = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
   return {
     identity: readIdentity(parts),
     files: filterKeys(wanted, (_key, facts) => facts !== undefined),

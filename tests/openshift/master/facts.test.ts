@@ -655,3 +655,8 @@ it("isReachable", () => {
   assert.equal(isReachable({ unreachable: "x" }), false);
   assert.equal(isReachable(seen()), true);
 });
+
+it("reads the finished operations, also after an editor has saved the file with other line ends", () => {
+  for (const finished of ["a\nb+follow-up\n", "a\r\nb+follow-up\r\n", "a \n \nb+follow-up"])
+    assert.deepEqual(masterFacts(probed({ ...masterParts(0, 4), finished })).finished, ["a", "b+follow-up"]);
+});

@@ -6,6 +6,7 @@ import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
+import { etcdOffSteps } from "../etcd-membership/plan.ts";
 import { withCurrentEndpoints } from "../flannel-network/plan-in.ts";
 import { flannelSteps } from "../flannel-network/plan.ts";
 import { withCurrentClientUrls, withCurrentNoProxy } from "../master-config/plan-in.ts";
@@ -15,7 +16,8 @@ import { type ReturningMaster, stayingMasters } from "../openshift/host/change-h
 import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import type { MasterFacts } from "../openshift/master/facts.ts";
+import { type MasterFacts, runsEtcd } from "../openshift/master/facts.ts";
+import { mastersWithoutEtcd } from "../settings.ts";
 import { controllersPod, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import type { ArchivedCredentials } from "./facts.ts";
@@ -75,6 +77,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     ...onLine("make ready", [
       ...restoreSteps(name, world),
       ...files,
+      ...staleEtcdSteps(name, facts, world, change),
       ...early,
       ...serviceSteps(name, facts, firstStartOf(name, facts, world, change)),
       ...takeOutSteps(name, world, change),
@@ -88,6 +91,12 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     ]),
     ...onLine("node", [nodeStep(name, master, world, change)]),
   ];
+}
+
+/** A master that was retired while it was dead still starts etcd. With `etcd: false`, no join stops that. */
+function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
+  const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
+  return isStale && runsEtcd(facts) ? etcdOffSteps(facts, name) : [];
 }
 
 /** Its credentials, and today's members in its own lists. */

@@ -156,3 +156,13 @@ it("after a lost state, the plan reports the controllers that a killed retiremen
   assert.match(oneLineOf(run.plan), /the controllers of master-3\S+ are disabled: to start them, move /);
   assert.deepEqual(run.actions, []);
 });
+
+it("a master that was retired while it was dead returns with `etcd: false` in one run", async () => {
+  const stack = (await adoptedStack()).acknowledge(`host-gone:${m3}`);
+  setPower(stack.cluster, stack.cluster.machine(m3), false);
+  await quickUp(stack.deleteLine(m3));
+  setPower(stack.cluster, stack.cluster.machine(m3), true);
+  const { actions } = await quickUp(stack.putLine(m3, { etcd: false }));
+  assert.ok(actions.includes("disable-manifest master-3 etcd.yaml"), actions.join("\n"));
+  await assertNoAction(stack);
+});

@@ -5,7 +5,7 @@ import type { Violation } from "./violation.ts";
 
 const firstLine = (text: string): string => text.split("\n", 1)[0] ?? "";
 
-/** The plan says that an adoption, a restart or an edit of lists waits for the next run, because a master is restored first. */
+/** The plan says that an adoption, a restart or an edit of lists waits for the next run, because a master is restored or the cluster is adopted first. */
 export const announcesSecondRun = ({ plan }: Run): boolean => /again\s+afterwards/.test(plan);
 
 /** Invariant 5, after a successful `up`. */

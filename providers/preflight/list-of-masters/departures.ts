@@ -39,21 +39,14 @@ import {
   stayingMasters,
 } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { identityOf } from "../../openshift/host/identity.ts";
+import { differingMachine, identityOf } from "../../openshift/host/identity.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../openshift/host/roles.ts";
 import { namesInInventory } from "../../openshift/inventory/files.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import type { Situation } from "../decision.ts";
-import {
-  type ClusterTrace,
-  type IdentityKind,
-  clusterTraceOf,
-  differingMachine,
-  identityOfRetiring,
-  isTraceUnknown,
-} from "../host-identities.ts";
+import { type ClusterTrace, type IdentityKind, clusterTraceOf, identityOfRetiring, isTraceUnknown } from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";

@@ -10,7 +10,7 @@ import { isNodeRestored, ownMasterConfig } from "../../master-return/plan-host.t
 import { planReturn } from "../../master-return/plan.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { identityOf } from "../../openshift/host/identity.ts";
+import { differingMachine, identityOf } from "../../openshift/host/identity.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";
 import { hasRole } from "../../openshift/host/roles.ts";
 import { differingSettings } from "../../openshift/master/compare-config.ts";
@@ -19,7 +19,6 @@ import { imagesOf } from "../../openshift/master/pod-mounts.ts";
 import { escapeControls } from "../../text/quote.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
-import { differingMachine } from "../host-identities.ts";
 import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
 
 /** It is not the machine that left. Any other refusal would follow from this one. */

@@ -23,11 +23,12 @@ import { isEmptyMachine } from "../../master-return/new-machine/files.ts";
 import { withReturning } from "../../openshift/host/change-edits.ts";
 import { staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
+import { differingMachine } from "../../openshift/host/identity.ts";
 import { hasEtcdManifest } from "../../openshift/master/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
 import { type Situation, settleOperation } from "../decision.ts";
-import { clusterTraceOf, confirmedMachine, differingMachine, isTraceUnknown } from "../host-identities.ts";
+import { clusterTraceOf, confirmedMachine, isTraceUnknown } from "../host-identities.ts";
 import { lacksCompletion } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 

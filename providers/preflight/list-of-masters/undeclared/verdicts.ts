@@ -183,7 +183,7 @@ const howToDeclare = (undeclared: UndeclaredHost): string =>
   `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
 
 const onlyTextNote = (undeclared: UndeclaredHost): string =>
-  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isNamedMaster(undeclared) ? "adopting changes nothing, and the next `pulumi up` shows what can be taken out" : "it stays as it is"}`;
+  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isNamedMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
 
 /** Pools may lead to a host that is declared as something else. */
 const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>

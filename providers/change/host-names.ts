@@ -17,8 +17,9 @@ import {
   staysAs,
 } from "../openshift/host/change-hosts.ts";
 import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { hostsOfMembers, identityOf, usualApiPort } from "../openshift/host/identity.ts";
+import { differingMachine, hostsOfMembers, identityOf, usualApiPort } from "../openshift/host/identity.ts";
 import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../openshift/host/roles.ts";
+import type { MasterFacts } from "../openshift/master/facts.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
@@ -103,9 +104,16 @@ interface SeenNames {
   readonly apiPort: number;
 }
 
+/** Undefined if another machine has the address of a host that is being retired. */
+function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
+  const facts = ifReachable(hosts[name]);
+  return facts && differingMachine(facts.identity.machineId, change.hosts[name]?.machine) === undefined
+    ? facts
+    : undefined;
+}
+
 function seenNamesOf(world: HostsAndCluster, change: Change, name: string): SeenNames {
-  const { hosts } = world;
-  const facts = hosts[name];
+  const facts = ownFacts(world, change, name);
   const before = hostNamesOf(change)[name];
   const others = otherNames(world, change, name);
   const nodes = possibleNodes(world, change, name);
@@ -113,14 +121,13 @@ function seenNamesOf(world: HostsAndCluster, change: Change, name: string): Seen
   return {
     node: (node && (node.called ?? node.name)) ?? before?.node ?? name,
     others: [...others, ...(node?.addresses ?? []).filter(isDistinctive)],
-    apiPort: (isReachable(facts) && facts.files.masterConfig ? facts.apiPort : before?.apiPort) ?? usualApiPort,
+    apiPort: (facts?.files.masterConfig ? facts.apiPort : before?.apiPort) ?? usualApiPort,
   };
 }
 
 /** What it was called before, and what it calls itself. */
-function otherNames({ hosts }: HostsAndCluster, change: Change, name: string): string[] {
-  const facts = hosts[name];
-  const { hostname = "", fullName = "" } = isReachable(facts) ? facts.identity : {};
+function otherNames(world: HostsAndCluster, change: Change, name: string): string[] {
+  const { hostname = "", fullName = "" } = ownFacts(world, change, name)?.identity ?? {};
   return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
 }
 

@@ -92,6 +92,7 @@ export function changeOf(
       operations,
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
+      machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
       // the names of a host that has left may be another host's by now
       names: isControlPlane || operations.return ? record.names : undefined,
       logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),

@@ -20,6 +20,7 @@ import {
   isReturn,
   listOperations,
   mustStartNothing,
+  withField,
 } from "../ledger/ledger.ts";
 import { hasOperation } from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
@@ -163,7 +164,10 @@ export class Lifecycle {
   }
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
-    return changeOf(ledger, changeBasis(this.#session().settings), addressesOfInput(inputs[this.#kind.list]));
+    const { settings, learnt } = this.#session();
+    // only Preflight stores the identities
+    const identified = withField(ledger, "identity", { ...learnt.known, ...fieldOf(ledger, "identity") });
+    return changeOf(identified, changeBasis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
 
   #plan(world: World, change: Change, inputs: Inputs): Step[] {

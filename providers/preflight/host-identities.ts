@@ -197,9 +197,3 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
 /** The cluster or etcd could not be asked; other checks refuse that, or wait. */
 export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
-
-/** How a machine id differs from the known one; undefined if it does not. */
-export const differingMachine = (id: string, known: string | undefined): string | undefined =>
-  known !== undefined && /^[0-9a-f]+$/.test(id) && id !== known
-    ? `its machine id is ${id}, and was ${known}`
-    : undefined;

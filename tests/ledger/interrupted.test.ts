@@ -5,8 +5,9 @@ import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
-import { addMaster, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import { addMaster, installHaproxy, reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
+import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { assertNoAction, assertNoUpdate, masterName, oneLineOf, quickUp, refusalOfUp } from "../simulation/support.ts";
 import { beforeArrival } from "./stories.ts";
@@ -165,4 +166,15 @@ it("a master that was retired while it was dead returns with `etcd: false` in on
   const { actions } = await quickUp(stack.putLine(m3, { etcd: false }));
   assert.ok(actions.includes("disable-manifest master-3 etcd.yaml"), actions.join("\n"));
   await assertNoAction(stack);
+});
+
+it("a retired master does not take the name of another machine at its address out of the inventory", async () => {
+  const stack = await adoptedStack({ masters: 5 });
+  const { cluster } = stack;
+  setPower(cluster, cluster.machine(m2), false);
+  const balancer = cluster.addMachine("lb-2.example.com", cluster.machine(m2).address);
+  installHaproxy(cluster, balancer, haproxyCfg(cluster.servingMasters, false));
+  await quickUp(stack.deleteLine(m2).acknowledge(...smallCluster, `host-gone:${m2}`));
+  assert.ok(cluster.inventoryGroup("lb").includes(balancer.name));
+  assert.ok(!cluster.inventoryGroup("masters").includes(m2));
 });

@@ -22,6 +22,8 @@ export interface ChangeHost {
   readonly isMemberDown?: true;
   /** Its adoption waits for a later run. */
   readonly isAdoptedLater?: true;
+  /** The machine id of a host that is being retired. Another machine at its address is somebody else. */
+  readonly machine?: string;
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }

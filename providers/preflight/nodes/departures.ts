@@ -18,11 +18,10 @@ import {
 } from "../../ledger/ledger.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
 import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
-import { nodeNameOf } from "../../openshift/host/identity.ts";
+import { differingMachine, nodeNameOf } from "../../openshift/host/identity.ts";
 import { escapeControls, firstOfList, sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import type { Situation } from "../decision.ts";
-import { differingMachine } from "../host-identities.ts";
 import { declaredNodesNow, nodeIdentity, type NodeIndex, nodeIndexOf, ownNodeName } from "./known-nodes.ts";
 
 export interface NodeDecision {

@@ -10,9 +10,10 @@ import {
   retiringHosts,
 } from "../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
+import { differingMachine } from "../../openshift/host/identity.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls } from "../../text/quote.ts";
-import { clusterTraceOf, differingMachine, isTraceUnknown } from "../host-identities.ts";
+import { clusterTraceOf, isTraceUnknown } from "../host-identities.ts";
 import { nodesCalledLike } from "../nodes/known-nodes.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or it serves something else by now. */

@@ -43,7 +43,7 @@ export const planPoolsIn: Planner = (world, change) => {
     // this run disables a new machine in the file: that is undone first, so that the file is as the edit expects it
     const keptOut = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
     // a killed run may have left a master disabled
-    const leftOut = names.filter((name) => isOutOfPool(world, after, balancer, name));
+    const leftOut = names.filter((name) => !keptOut.includes(name) && isOutOfPool(world, after, balancer, name));
     return [...keptOut.map(putBack), ...(step ? [step] : []), ...leftOut.map(putBack)];
   });
 };
@@ -78,6 +78,7 @@ export function poolsToLeave(name: string, world: World, change: Change): string
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = answeredBalancer(world, change, balancer);
     const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
-    return lines.length > 0 && !isOutOfPool(world, after, balancer, name);
+    // a pending reload comes first, and resets the state at run time
+    return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
   });
 }

@@ -255,7 +255,9 @@ export class Lifecycle {
   async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    const ledger = "ledger" in news ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
+    // the inputs leave out an empty ledger
+    const isDecided = "ledger" in news || session.learnt.decision !== undefined;
+    const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
     const wanted = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
     // by the state: a killed run may have ended the return before this resource had its turn

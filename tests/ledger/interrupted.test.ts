@@ -178,3 +178,22 @@ it("a retired master does not take the name of another machine at its address ou
   assert.ok(cluster.inventoryGroup("lb").includes(balancer.name));
   assert.ok(!cluster.inventoryGroup("masters").includes(m2));
 });
+
+it("an old state starts no retirement for a master whose address a declared load balancer has", async () => {
+  const stack = await adoptedStack();
+  const { cluster, state } = stack;
+  await quickUp(stack.deleteLine(m3));
+  const balancer = cluster.addMachine("lb-2.example.com", cluster.machine(m3).address);
+  installHaproxy(cluster, balancer, haproxyCfg(cluster.servingMasters, false));
+  stack.putLine(balancer.name, { address: balancer.address }, "loadBalancers").restoreState(state);
+  const steps = (await stack.mustUp()).steps.map((step) => step.do);
+  assert.deepEqual([...new Set(steps)].sort(), ["backup", "prune", "snapshot"]);
+});
+
+it("a replacement shows that it takes the master out of a pool whose reload is pending", async () => {
+  const stack = await adoptedStack();
+  const loseMachine = () => stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
+  await quickUp(loseMachine(), { how: "lose-answer", at: "put-back", phase: "within" });
+  const { actions } = await loseMachine().mustUp();
+  assert.ok(actions.includes("take-out master-3"), actions.join("\n"));
+});

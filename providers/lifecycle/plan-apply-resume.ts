@@ -127,7 +127,7 @@ export class Lifecycle {
       // a later resource has undone this one's work: a blocked drain puts server lines back
       const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(changeToPlan(kind, change));
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
-      const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
+      const before = this.#hostsBefore(olds, inputs);
       if (this.#isLast && preview === true) {
         const refusal = await this.#pages.showPlan(world, change, before, [...waitingOrder(session.settings).keys()]);
         if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
@@ -236,6 +236,16 @@ export class Lifecycle {
     return unseenOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
+  /** The hosts of the last update, and masters that are retired before this resource has seen them arrive. */
+  #hostsBefore(olds: Inputs, news: Inputs): HostAddresses | undefined {
+    const { list } = this.#kind;
+    if (!(list in olds)) return undefined;
+    const retired = this.#unseen(olds, news).flatMap(({ name, role, operation }) =>
+      role === "master" && operation.direction === "out" ? [[name, operation.address] as const] : [],
+    );
+    return { ...Object.fromEntries(retired), ...addressesOfInput(olds[list]) };
+  }
+
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = textListIn(olds["pending"]);
     const [before, now] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
@@ -326,8 +336,7 @@ export class Lifecycle {
       session.record.ended(kind.type);
       if (this.#isLast) {
         for (const { step, record: result } of progress.records) this.#pages.reported(step, result);
-        const known = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
-        await this.#pages.showEnd(after.world, after.change, known);
+        await this.#pages.showEnd(after.world, after.change, this.#hostsBefore(olds, news));
       }
       const at = new Date(session.driver.clock.now()).toISOString();
       for (const retirement of Object.values(record)) retirement.at ||= at;

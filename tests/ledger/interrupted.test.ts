@@ -197,3 +197,14 @@ it("a replacement shows that it takes the master out of a pool whose reload is p
   const { actions } = await loseMachine().mustUp();
   assert.ok(actions.includes("take-out master-3"), actions.join("\n"));
 });
+
+it("a master without a member that died during its return is restored, not adopted, when it boots again", async () => {
+  const stack = (await adoptedStack({ members: [0, 1, 2].map(site.etcd) })).acknowledge(`host-gone:${m3}`);
+  await quickUp(stack.deleteLine(m3));
+  await quickUp(stack.putLine(m3), killAt("enable-manifest", "after"));
+  setPower(stack.cluster, stack.cluster.machine(m3), false);
+  assert.match((await stack.deleteLine(m3).mustUp()).plan, /^Retire master-3/);
+  setPower(stack.cluster, stack.cluster.machine(m3), true);
+  assert.ok((await quickUp(stack.putLine(m3))).actions.includes("enable-manifest master-3 controller.yaml"));
+  await assertNoAction(stack);
+});

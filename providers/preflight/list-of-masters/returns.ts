@@ -75,7 +75,7 @@ function reverse(name: string, retirement: Removal, situation: Situation): Retur
   const { ledger, world, change } = situation;
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
-  const wasOut = hasLeftCluster(name, world, change, hadMember);
+  const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, situation);
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
   const { address, left = "0", marks } = retirement;
   const operation = { ...newReturn(name, address, hadMember, situation), left, wasOut, ...(marks && { marks }) };
@@ -144,6 +144,16 @@ function isReinstalled(name: string, was: Identity, { world, change }: Situation
   if (members.length > 0) return !members.includes(was.member ?? "");
   const isOtherNode = was.node !== undefined && String(node?.created) !== was.node;
   return isOtherNode || differingMachine(node?.machine ?? "", was.machine) !== undefined;
+}
+
+/** A master without a member was retired while it was dead, and its kubelet has made a new Node. No playbook ran. */
+function hasRegisteredAgain(name: string, was: Identity, situation: Situation): boolean {
+  const { world, change } = situation;
+  const facts = ifReachable(world.hosts[name]);
+  if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
+  const isDisabled = (manifest: string): boolean =>
+    facts.disabledPods.includes(manifest) && !facts.pods.includes(manifest);
+  return isReinstalled(name, was, situation) && ["apiserver.yaml", "controller.yaml"].some(isDisabled);
 }
 
 /** Everything that a retirement stops on the host is running, and the host gets pods and traffic. */

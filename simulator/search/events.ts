@@ -125,6 +125,9 @@ const reuse = aboutHost(machinesWhere(isRetired), (scene, name) => {
   const host = { name: pick([name, unusedHost(scene, role).name]) ?? name, address: old.address };
   const id = pick([old.id, undefined]);
   if (role === "node") return `is the node ${maybeDeclare(scene, install.addNode(stack.cluster, host, id))}`;
+  // otherwise the playbook would set it up as a master again
+  const { inventory } = stack.cluster;
+  inventory.text = inventory.text.replaceAll(`\n${host.name}\n`, "\n");
   const machine = stack.cluster.addMachine(host.name, host.address, id);
   install.installHaproxy(stack.cluster, machine, haproxyCfg(stack.cluster.servingMasters, false));
   return `is the load balancer ${maybeDeclare(scene, machine)}`;

@@ -19,7 +19,7 @@ import {
 import { type Unreachable, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { differingMachine, hostsOfMembers, identityOf, usualApiPort } from "../openshift/host/identity.ts";
 import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../openshift/host/roles.ts";
-import type { MasterFacts } from "../openshift/master/facts.ts";
+import { type MasterFacts, isEmptyMachine } from "../openshift/master/facts.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
@@ -104,12 +104,13 @@ interface SeenNames {
   readonly apiPort: number;
 }
 
-/** Undefined if another machine has the address of a host that is being retired. */
+/** Undefined if another machine has the address of a host that is being retired, or an empty one that of a master. */
 function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
   const facts = ifReachable(hosts[name]);
-  return facts && differingMachine(facts.identity.machineId, change.hosts[name]?.machine) === undefined
-    ? facts
-    : undefined;
+  if (facts === undefined) return undefined;
+  const isMaster = staysAs(name, change, "master") || name in returningMasters(change);
+  const isOther = differingMachine(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
+  return isOther || (isMaster && isEmptyMachine(facts)) ? undefined : facts;
 }
 
 function seenNamesOf(world: HostsAndCluster, change: Change, name: string): SeenNames {

@@ -8,14 +8,14 @@ import { answerPartsInOrder, largestFile, scriptInParts } from "../openshift/hos
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
-import type { MasterFacts } from "../openshift/master/facts.ts";
+import { type MasterFacts, isEmptyMachine } from "../openshift/master/facts.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { hostPatterns } from "../retirement-report/leftovers/words.ts";
 import { haproxiesIn } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import type { KeptTexts, ReturnFacts } from "./facts.ts";
-import { hasApiManifest, isEmptyMachine } from "./new-machine/files.ts";
+import { hasApiManifest } from "./new-machine/files.ts";
 import { isNodeRestored } from "./plan-host.ts";
 
 /** Different copies of one file that are read, and hosts that are asked at the same time. */

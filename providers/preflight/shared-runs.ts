@@ -12,13 +12,13 @@ import {
   listOperations,
   updateOperations,
 } from "../ledger/ledger.ts";
-import { isEmptyMachine } from "../master-return/new-machine/files.ts";
 import { hostAndPort } from "../openshift/etcd/conf.ts";
 import { isAddressOf } from "../openshift/host/addresses.ts";
 import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { clientUrls } from "../openshift/master/config.ts";
+import { isEmptyMachine } from "../openshift/master/facts.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { firstOfList } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";

@@ -75,6 +75,7 @@ const codesBySection = {
     "return-not-alone",
     "return-unreachable",
     "return-other-machine",
+    "return-other-name",
     "return-incomplete",
     "return-outdated",
     "return-occupied",

@@ -208,3 +208,14 @@ it("a master without a member that died during its return is restored, not adopt
   assert.ok((await quickUp(stack.putLine(m3))).actions.includes("enable-manifest master-3 controller.yaml"));
   await assertNoAction(stack);
 });
+
+it("a new machine with another host name does not get a master's files", async () => {
+  const stack = await beforeArrival("return");
+  const { address, id } = stack.cluster.machine(m3);
+  const other = stack.cluster.addMachine("spare.example.com", address, id);
+  assert.match(
+    await refusalOfUp(stack),
+    /has the host name spare\.example\.com, .*`hostnamectl set-hostname master-3\./,
+  );
+  assert.equal(textOf(other, masterPaths.masterConfig), "");
+});

@@ -16,10 +16,6 @@ export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pod
 export const hasApiManifest = (paths: readonly string[]): boolean =>
   paths.some((path) => /(?:^|\/)apiserver\.yaml$/.test(path));
 
-/** No master is set up there. */
-export const isEmptyMachine = ({ files, pods, disabledPods }: MasterFacts): boolean =>
-  files.masterConfig === undefined && ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));
-
 const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`;
 export const packagesPath = "/packages.txt";
 

@@ -262,3 +262,7 @@ export function nodeFacts(stdout: string): NodeFacts {
     flanneld: readService(parts, "flanneld"),
   };
 }
+
+/** No master is set up there. */
+export const isEmptyMachine = ({ files, pods, disabledPods }: MasterFacts): boolean =>
+  files.masterConfig === undefined && ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));

@@ -2,11 +2,12 @@
 import { type Judgement, joinJudgements } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { etcdRefusals } from "../../etcd-membership/health.ts";
-import { isEmptyMachine } from "../../master-return/new-machine/files.ts";
 import { archiveDue, losingMember, lostMemberOf } from "../../master-return/new-machine/plan.ts";
+import { mayBeSameHost } from "../../openshift/host/addresses.ts";
 import { returningHosts, stayingAs } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
-import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { identityOf, nodeNameOf } from "../../openshift/host/identity.ts";
+import { type MasterFacts, isEmptyMachine } from "../../openshift/master/facts.ts";
 import { countedNoun } from "../../pages/layout.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
@@ -58,6 +59,17 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
   return [...staying, ...returning];
 }
 
+/** Its kubelet would register a Node of that name, after the member has joined. */
+function refuseOtherName(name: string, world: World, change: Change): Refusal[] {
+  const { hostname = "", fullName = "" } = ifReachable(world.hosts[name])?.identity ?? {};
+  const known = [name, ...identityOf(name, change).addresses];
+  if (hostname === "" || known.some((each) => mayBeSameHost(hostname, each) || mayBeSameHost(fullName, each)))
+    return [];
+  const node = escapeControls(nodeNameOf(name, change));
+  const text = `the new machine of ${name} has the host name ${escapeControls(hostname)}, so it would not register as the Node ${node}. If it is the right machine, run \`hostnamectl set-hostname ${node}\` there; otherwise take its line out`;
+  return [new Refusal("return-other-name", text, { about: name })];
+}
+
 /** What the machine lacks, whether the old one is really dead, and whether its member may go. */
 export function judgeNewMachine(name: string, world: World, change: Change): Partial<Judgement> {
   // other checks report what is wrong with the members that stay
@@ -76,6 +88,7 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
     member,
     {
       refusals: [
+        ...refuseOtherName(name, world, change),
         ...lacking("packages of the old one", packages === undefined ? [] : [packages]),
         ...lacking("the images of its static pods", images),
       ],

@@ -19,12 +19,11 @@ import {
   mustStartNothing,
 } from "../../ledger/ledger.ts";
 import { isOutOfPool } from "../../load-balancer-pool/plan.ts";
-import { isEmptyMachine } from "../../master-return/new-machine/files.ts";
 import { withReturning } from "../../openshift/host/change-edits.ts";
 import { staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
 import { differingMachine } from "../../openshift/host/identity.ts";
-import { hasEtcdManifest } from "../../openshift/master/facts.ts";
+import { hasEtcdManifest, isEmptyMachine } from "../../openshift/master/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
 import { type Situation, settleOperation } from "../decision.ts";

@@ -8,6 +8,7 @@ import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.t
 import type { Change, World } from "../../providers/change/world.ts";
 import { planFlannel } from "../../providers/flannel-network/plan.ts";
 import { flannelNetwork } from "../../providers/flannel-network/resource.ts";
+import { updateOperations } from "../../providers/ledger/ledger.ts";
 import { Interruption } from "../../providers/lifecycle/interruption.ts";
 import type { Inputs } from "../../providers/lifecycle/resource-definition.ts";
 import { RunPages } from "../../providers/lifecycle/run-pages.ts";
@@ -79,7 +80,9 @@ class FlannelHosts {
   /** As Preflight has it: master-3 is not over while a node's file names it, or may. */
   get learnt(): LearntFacts {
     const isNamed = JSON.stringify(this.world.nodes).includes(m3);
-    return { ...nothingLearnt, decision: decisionToRetire(isNamed ? { [m3]: four[m3] ?? "" } : {}) };
+    const decision = decisionToRetire({ [m3]: four[m3] ?? "" });
+    const ledger = updateOperations(decision.ledger, () => ({ state: isNamed ? "open" : "done" }));
+    return { ...nothingLearnt, decision: { ...decision, ledger } };
   }
   learn(): void {
     // it is seen anew each time

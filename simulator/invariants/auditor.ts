@@ -8,7 +8,7 @@ import { describeStep } from "../describe.ts";
 import type { Cluster } from "../model/cluster.ts";
 import type { Machine } from "../model/machine.ts";
 import { shortName } from "../model/texts.ts";
-import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted } from "./exceptions.ts";
+import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isReportedMissing } from "./exceptions.ts";
 import { type Part, type PartKind, kindOfPart, partsOf } from "./parts.ts";
 import type { Violation } from "./violation.ts";
 
@@ -157,11 +157,10 @@ export class Auditor {
   /** After a whole, successful `up`. @param pages what it has printed */
   afterSuccess(pages: string): void {
     for (const watched of this.#watched) {
-      // Without the state, disabled controllers look like an administrator's maintenance: reporting them is enough.
       const { history, machine } = watched;
-      const isReported = pages.replaceAll(/\s+/g, " ").includes(`the controllers of ${machine.name} are disabled`);
-      if (isReported && history.forgotten.includes("controllers"))
-        history.turnedOff = history.turnedOff.filter((part) => part !== "controllers");
+      const isReported = (part: Part): boolean =>
+        history.forgotten.includes(part) && isReportedMissing(part, machine.name, pages);
+      history.turnedOff = history.turnedOff.filter((part) => !isReported(part));
       Object.assign(watched.history, { settled: [...watched.declared], isChanging: false });
       // A node whose line is put back stays as it is; the plan lists what to undo.
       if (!watched.declared.includes("masters")) continue;

@@ -1,7 +1,7 @@
 /** Acknowledged risks and documented behaviour that the invariants would otherwise report. */
 import type { Step } from "../../providers/change/step.ts";
 import type { StackConfig } from "../config.ts";
-import type { PartKind } from "./parts.ts";
+import type { Part, PartKind } from "./parts.ts";
 
 /** A host has lost or gained a part. */
 interface Effect {
@@ -59,3 +59,13 @@ export const allowedGains: Exceptions = {
 /** Invariant 4: after a lost answer, the last part of an API's restart is planned as a step of its own. */
 export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =>
   step.do === "put-back" && shown.some((other) => other.do === "restart-master" && other.host === step.node.name);
+
+/** Invariant 5: without the state, a missing part may be an administrator's doing, so reporting it is enough. */
+export function isReportedMissing(part: Part, host: string, pages: string): boolean {
+  const reports: Partial<Record<Part, string>> = {
+    controllers: `the controllers of ${host} are disabled`,
+    "etcd group": `${host} has a member of etcd: put it into [etcd]`,
+  };
+  const report = reports[part];
+  return report !== undefined && pages.replaceAll(/\s+/g, " ").includes(report);
+}

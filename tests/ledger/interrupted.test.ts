@@ -219,3 +219,9 @@ it("a new machine with another host name does not get a master's files", async (
   );
   assert.equal(textOf(other, masterPaths.masterConfig), "");
 });
+
+it("after a lost state, the plan reports a member that an interrupted rejoin has left out of [etcd]", async () => {
+  const stack = await beforeArrival("rejoin");
+  await quickUp(stack, failAt("edit-inventory"));
+  assert.match(oneLineOf((await stack.restoreState().mustUp()).plan), /has a member of etcd: put it into \[etcd\]/);
+});

@@ -38,7 +38,10 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
     notes: nobodyLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
-    left: before === undefined ? [] : fresh.flatMap((name) => [...leftByScaleUp(name, world, change)]),
+    left: fresh.flatMap((name) => [
+      ...(before === undefined ? [] : missingFlannel(name, world, change)),
+      ...missingFromEtcdGroup(name, world, change),
+    ]),
   };
 };
 
@@ -67,16 +70,19 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
   }
 }
 
-/** What a scale-up may have left undone, and no step does. */
-function* leftByScaleUp(name: string, { hosts, inventory }: World, change: Change): Generator<string> {
-  const facts = ifReachable(hosts[name]);
-  if (facts === undefined) return;
+/** A scale-up may have left this undone, and no step does it. */
+function missingFlannel(name: string, { hosts }: World, change: Change): string[] {
   const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
-  if (!hasFlannel(name) && stayingMasters(change).some(hasFlannel))
-    yield `${name} runs no flanneld, as other masters do: set it up there`;
-  if (!isReachable(inventory) || !staysAs(name, change, "etcd")) return;
+  return isReachable(hosts[name]) && !hasFlannel(name) && stayingMasters(change).some(hasFlannel)
+    ? [`${name} runs no flanneld, as other masters do: set it up there`]
+    : [];
+}
+
+/** After a scale-up, or a rejoin whose state is lost. */
+function missingFromEtcdGroup(name: string, { hosts, inventory }: World, change: Change): string[] {
+  if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
   const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
-  if (listed?.length === 0) yield `${name} has a member of etcd: put it into [etcd] of the inventory`;
+  return listed?.length === 0 ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {

@@ -73,13 +73,27 @@ export const mastersRestartedAfterReturn = (world: World, change: Change): strin
       })
     : [];
 
+const putBackStep = (host: string, balancer: string, change: Change): Step => ({
+  do: "put-back",
+  host: balancer,
+  balancer,
+  node: identityOf(host, change),
+  title: `put ${host} back into the pools`,
+});
+
+/** Our mark in a file shows that a run has left the master out, also if the state of that run is lost. */
+const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
+  haproxyNames(change)
+    .filter((balancer) => unlessRefused(() => isOutOfPool(world, change, balancer, host, true)))
+    .map((balancer) => putBackStep(host, balancer, change));
+
 /**
  * Edits master-config.yaml and master.env and restarts the API, one master after the other. Leading controllers end
  * when their own API is away for 10 s, so masters without a lease come first: the leases move once at most.
  */
 export const planMasterConfig: Planner = (world, change) => {
   // an API that has not read its edited file yet is restarted however long ago somebody left
-  if (nobodyEverLeft(change)) return [];
+  if (nobodyEverLeft(change)) return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
   const count = stayingMasters(change).length;
   const balancers = haproxyNames(change);
   const pools = withAdoptedServers(world, change);
@@ -121,8 +135,7 @@ export const planMasterConfig: Planner = (world, change) => {
     // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
     const out =
       around.length > 0 ? [] : balancers.filter((name) => isOutOfPool(world, change, name, host, isAtRest(change)));
-    const title = `put ${host} back into the pools`;
-    const back = out.map((balancer): Step => ({ do: "put-back", host: balancer, balancer, node, title }));
+    const back = out.map((balancer) => putBackStep(host, balancer, change));
     const steps = [...(config ? [config] : []), ...(env ? [env] : []), ...(isOld ? [restart()] : [])];
     return { back, steps };
   });

@@ -9,7 +9,15 @@ import { addMaster, installHaproxy, reinstall, setPower, site } from "../../simu
 import { textOf } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import { assertNoAction, assertNoUpdate, masterName, oneLineOf, quickUp, refusalOfUp } from "../simulation/support.ts";
+import {
+  assertNoAction,
+  assertNoUpdate,
+  masterName,
+  nodeName,
+  oneLineOf,
+  quickUp,
+  refusalOfUp,
+} from "../simulation/support.ts";
 import { beforeArrival } from "./stories.ts";
 
 const [m2, m3, m4] = [masterName(2), masterName(3), masterName(4)];
@@ -224,4 +232,15 @@ it("after a lost state, the plan reports a member that an interrupted rejoin has
   const stack = await beforeArrival("rejoin");
   await quickUp(stack, failAt("edit-inventory"));
   assert.match(oneLineOf((await stack.restoreState().mustUp()).plan), /has a member of etcd: put it into \[etcd\]/);
+});
+
+it("an old state does not remove a former node that is a load balancer now from the inventory", async () => {
+  const stack = await adoptedStack({ nodes: 3 }, { retireNodes: true });
+  const { cluster, state } = stack;
+  const { name, address, id } = cluster.machine(nodeName(1));
+  await quickUp(stack.deleteLine(name));
+  installHaproxy(cluster, cluster.addMachine(name, address, id), haproxyCfg(cluster.servingMasters, false));
+  const { plan } = await stack.restoreState(state).mustUp();
+  assert.match(oneLineOf(plan), /only forgotten: node-1\S+, since .* lists it in \[lb\] instead of \[nodes\]/);
+  assert.ok(cluster.inventoryGroup("lb").includes(name));
 });

@@ -1,4 +1,5 @@
 /** A newly declared master must work as one already: with a Node, an endpoint, and a place in the pools. */
+import { planInventoryReturn } from "../../ansible-inventory/plan-return.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../change/judgement.ts";
 import { nobodyLeaves } from "../../change/planner.ts";
 import type { Change, World } from "../../change/world.ts";
@@ -30,7 +31,8 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
     (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
   );
   const fresh = stayingMasters(change).filter((name) => before === undefined || !(name in before));
-  if (fresh.length === 0) return { passing: clusterGone };
+  const unlisted = stayingMasters(change).flatMap((name) => missingFromEtcdGroup(name, world, change));
+  if (fresh.length === 0) return { passing: clusterGone, left: unlisted };
   return {
     refusals: fresh.flatMap((name) => [...refuseIncomplete(name, world, change)]),
     passing: clusterGone,
@@ -38,10 +40,7 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
     notes: nobodyLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
-    left: fresh.flatMap((name) => [
-      ...(before === undefined ? [] : missingFlannel(name, world, change)),
-      ...missingFromEtcdGroup(name, world, change),
-    ]),
+    left: [...(before === undefined ? [] : fresh.flatMap((name) => missingFlannel(name, world, change))), ...unlisted],
   };
 };
 
@@ -78,11 +77,13 @@ function missingFlannel(name: string, { hosts }: World, change: Change): string[
     : [];
 }
 
-/** After a scale-up, or a rejoin whose state is lost. */
-function missingFromEtcdGroup(name: string, { hosts, inventory }: World, change: Change): string[] {
+/** After a scale-up, or a rejoin that the state does not know of. */
+function missingFromEtcdGroup(name: string, world: World, change: Change): string[] {
+  const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
   const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
-  return listed?.length === 0 ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
+  const isManual = listed?.length === 0 && unlessRefused(() => planInventoryReturn(world, change))?.length === 0;
+  return isManual ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {

@@ -6,7 +6,7 @@
  */
 import { declaredEntries } from "../../change/declared-hosts.ts";
 import type { NodeBindings } from "../../change/nodes.ts";
-import type { Change } from "../../change/world.ts";
+import type { Change, World } from "../../change/world.ts";
 import { filterKeys, groupBy, mapValues } from "../../collections.ts";
 import {
   type NodeBinding,
@@ -17,10 +17,11 @@ import {
   operationsOn,
 } from "../../ledger/ledger.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { differingMachine, nodeNameOf } from "../../openshift/host/identity.ts";
+import { hostsInGroupOrder } from "../../openshift/inventory/files.ts";
 import { escapeControls, firstOfList, sh } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import type { Situation } from "../decision.ts";
 import { declaredNodesNow, nodeIdentity, type NodeIndex, nodeIndexOf, ownNodeName } from "./known-nodes.ts";
 
@@ -154,8 +155,12 @@ function judgeNode(
   }
   if (node === undefined) {
     const machine = differingMachine(ifReachable(world.hosts[name])?.identity.machineId ?? "", was.machine);
-    if (!isNow || machine === undefined) return { is: "out", node: was, isPresent: false };
-    const why = `its Node is gone and ${was.address} is another machine now; remove it from pools and inventory manually`;
+    const group = isNow ? otherRoleInInventory(name, was, world) : undefined;
+    if (!isNow || (machine ?? group) === undefined) return { is: "out", node: was, isPresent: false };
+    const why =
+      machine === undefined
+        ? `its Node is gone, and the inventory lists it in [${group ?? ""}] instead of [nodes]`
+        : `its Node is gone and ${was.address} is another machine now; remove it from pools and inventory manually`;
     return { is: "superseded", why };
   }
   if (node.master === true) return { is: "forgotten", why: "its Node is labelled as a master" };
@@ -163,6 +168,15 @@ function judgeNode(
   const isSameMachine = isNow && was.machine !== undefined && node.machine === was.machine;
   if (isSameMachine) return { is: "out", node: { ...was, ...nodeIdentity(node, index) }, isPresent: true };
   return other("its Node was registered anew since");
+}
+
+/** The group for which the host was set up after it had stopped being a node. */
+function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
+  const isIn = (group: string): boolean =>
+    isReachable(inventory) &&
+    unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), group, [{ name, addresses: [address] }]))?.length ===
+      1;
+  return isIn("nodes") ? undefined : ["lb", "nfs"].find(isIn);
 }
 
 /** A line that comes back ends a retirement, and undoes nothing of it. */

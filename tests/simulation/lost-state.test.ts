@@ -1,0 +1,44 @@
+/** Every operation is killed, and then the state is lost or an older one is restored. `npm run test:all` kills at every step. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { smallClusterRisks } from "../../simulator/config.ts";
+import { describeStep } from "../../simulator/describe.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { findWayOut } from "../../simulator/invariants/advice.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { assertLeadsOut, requestedOperations } from "./requests.ts";
+import { quickUp } from "./support.ts";
+
+const playsAll = "OPENSHIFT_MASTERS_TEST_ALL" in process.env;
+
+/** A refusal may ask for manual work here, such as adding a server line, which the model cannot do. */
+async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise<boolean> {
+  const { reasons } = await stack.preflight();
+  return reasons.length > 0 && "undecided" in (await findWayOut(stack, accepted, reasons));
+}
+
+for (const [name, { before, request }] of Object.entries(requestedOperations))
+  void it(`${name} is killed, and its state is lost or replaced`, async () => {
+    const start = await adoptedStack({ masters: 5, nodes: 2 }, { retireNodes: true, acknowledge: [...smallClusterRisks] });
+    const states = new Set([undefined, start.state]);
+    if (before?.(start, 1)) await quickUp(start);
+    states.add(start.state);
+    const accepted = structuredClone(start.config);
+    request(start, 1);
+    const { steps } = await quickUp(start.copy());
+    const lastOfEachKind = steps.filter((step, at) => steps.findLastIndex((other) => other.do === step.do) === at);
+    const usual = lastOfEachKind.filter((step) => ["restart-master", "put-back", "restore-node", "delete-node"].includes(step.do));
+    assert.notDeepEqual(usual, []);
+    for (const step of playsAll ? steps : usual) {
+      const killed = start.copy();
+      await quickUp(killed, killAt(steps.indexOf(step), "within"));
+      for (const state of states) {
+        const stack = killed.copy().restoreState(state);
+        if (await needsManualWork(stack, accepted)) continue;
+        await assertLeadsOut(stack, accepted).catch((cause: unknown) => {
+          throw new Error(`after a kill in ${describeStep(step)}: ${(cause as Error).message}`, { cause });
+        });
+      }
+    }
+  });

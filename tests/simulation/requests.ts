@@ -1,0 +1,61 @@
+/** How an administrator asks for each operation, and follows the advice of refusals. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
+import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
+import { findWayOut } from "../../simulator/invariants/advice.ts";
+import { announcesSecondRun, checkNothingLeft } from "../../simulator/invariants/second-run.ts";
+import { describeViolation } from "../../simulator/invariants/violation.ts";
+import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { masterName, nodeName, quickUp } from "./support.ts";
+
+/** The two operations of a pair are about different hosts: `n` is 0 for the first, and 1 for the second. */
+interface RequestedOperation {
+  /** A change that is finished before either operation begins. */
+  readonly before?: (stack: Stack, n: number) => unknown;
+  readonly request: (stack: Stack, n: number) => unknown;
+}
+
+const chosenMaster = (n: number): string => masterName([0, 3][n] ?? 0);
+const retire = (stack: Stack, n: number): Stack => stack.deleteLine(chosenMaster(n));
+const withoutMember = (stack: Stack, n: number): Stack => stack.putLine(chosenMaster(n), { etcd: false });
+const declare = (stack: Stack, n: number): Stack => stack.putLine(chosenMaster(n));
+
+export const requestedOperations: Readonly<Record<string, RequestedOperation>> = {
+  "a retirement": { request: retire },
+  "a node's retirement": { request: (stack, n) => stack.deleteLine(nodeName(n)) },
+  "a member's removal": { request: withoutMember },
+  "a rejoin": { before: withoutMember, request: declare },
+  "a return": { before: retire, request: declare },
+  "a replacement": {
+    request: (stack, n) =>
+      stack.acknowledge(
+        ...stack.config.acknowledge,
+        newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(chosenMaster(n)))),
+      ),
+  },
+  "an adoption": { request: (stack, n) => stack.putLine(addMaster(stack.cluster, site.master(5 + n)).name) },
+};
+
+/** Runs `up`, follows the advice of a refusal, and then asks again for whatever that advice has postponed. */
+export async function assertLeadsOut(stack: Stack, accepted: Stack["config"]): Promise<void> {
+  const wanted = structuredClone(stack.config);
+  for (let round = 0; round < 4; round += 1) {
+    const { reasons } = await stack.preflight();
+    if (reasons.length > 0) {
+      const way = await findWayOut(stack, accepted, reasons);
+      assert.ok("moves" in way, `no way out of: ${reasons[0]?.message ?? ""}`);
+      for (const move of way.moves) move.apply(stack);
+    }
+    const run = await stack.mustUp();
+    const isPutOff = announcesSecondRun(run);
+    if (!isPutOff) assert.deepEqual((await checkNothingLeft(stack)).map(describeViolation), []);
+    if (reasons.length === 0 && !isPutOff) return;
+    accepted = stack.config;
+    stack.configure({ ...wanted, acknowledge: stack.config.acknowledge });
+  }
+  assert.fail("four runs have not done both operations");
+}
+

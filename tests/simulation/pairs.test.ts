@@ -2,17 +2,13 @@
  * Every ordered pair of operations: the first is interrupted in each of its resources, and then the second is asked
  * for. The run either does both, or its refusal leads to an order that works. `npm run test:all` plays them all.
  */
-import assert from "node:assert/strict";
 import { it } from "node:test";
-import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
+import { smallClusterRisks } from "../../simulator/config.ts";
 import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
-import { findWayOut } from "../../simulator/invariants/advice.ts";
-import { announcesSecondRun, checkNothingLeft } from "../../simulator/invariants/second-run.ts";
-import { describeViolation } from "../../simulator/invariants/violation.ts";
-import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { masterName, nodeName, quickUp } from "./support.ts";
+import { assertLeadsOut, requestedOperations } from "./requests.ts";
+import { quickUp } from "./support.ts";
 
 /** In each resource that has steps: a kill before its first step, and a failure after its last. */
 async function stopsOf(stack: Stack): Promise<Stop[]> {

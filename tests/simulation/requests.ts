@@ -1,15 +1,12 @@
 /** How an administrator asks for each operation, and follows the advice of refusals. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
-import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
-import { type Stop, failAt, killAt } from "../../simulator/interruption.ts";
+import { newMachineRisk } from "../../simulator/config.ts";
 import { findWayOut } from "../../simulator/invariants/advice.ts";
 import { announcesSecondRun, checkNothingLeft } from "../../simulator/invariants/second-run.ts";
 import { describeViolation } from "../../simulator/invariants/violation.ts";
 import { addMaster, reinstall, site } from "../../simulator/model/install.ts";
-import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
-import { masterName, nodeName, quickUp } from "./support.ts";
+import { masterName, nodeName } from "./support.ts";
 
 /** The two operations of a pair are about different hosts: `n` is 0 for the first, and 1 for the second. */
 interface RequestedOperation {
@@ -58,4 +55,3 @@ export async function assertLeadsOut(stack: Stack, accepted: Stack["config"]): P
   }
   assert.fail("four runs have not done both operations");
 }
-

@@ -8,6 +8,7 @@ import {
   type KnownHosts,
   allWithRole,
   hostNamesOf,
+  leavesAs,
   leavingHosts,
   membersDown,
   rejoiningMasters,
@@ -108,7 +109,8 @@ interface SeenNames {
 function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
   const facts = ifReachable(hosts[name]);
   if (facts === undefined) return undefined;
-  const isMaster = staysAs(name, change, "master") || name in returningMasters(change);
+  const isMaster =
+    staysAs(name, change, "master") || leavesAs(name, change, "master") || name in returningMasters(change);
   const isOther = differingMachine(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
   return isOther || (isMaster && isEmptyMachine(facts)) ? undefined : facts;
 }

@@ -176,16 +176,18 @@ it("a master that was retired while it was dead returns with `etcd: false` in on
   await assertNoAction(stack);
 });
 
-it("a retired master does not take the name of another machine at its address out of the inventory", async () => {
-  const stack = await adoptedStack({ masters: 5 });
-  const { cluster } = stack;
-  setPower(cluster, cluster.machine(m2), false);
-  const balancer = cluster.addMachine("lb-2.example.com", cluster.machine(m2).address);
-  installHaproxy(cluster, balancer, haproxyCfg(cluster.servingMasters, false));
-  await quickUp(stack.deleteLine(m2).acknowledge(...smallCluster, `host-gone:${m2}`));
-  assert.ok(cluster.inventoryGroup("lb").includes(balancer.name));
-  assert.ok(!cluster.inventoryGroup("masters").includes(m2));
-});
+for (const kind of ["another machine", "a clone"])
+  void it(`a retirement leaves the name of ${kind} at its address in the inventory`, async () => {
+    const stack = await adoptedStack({ masters: 5 });
+    const { cluster } = stack;
+    setPower(cluster, cluster.machine(m2), false);
+    const { address, id } = cluster.machine(m2);
+    const balancer = cluster.addMachine("lb-2.example.com", address, kind === "a clone" ? id : undefined);
+    installHaproxy(cluster, balancer, haproxyCfg(cluster.servingMasters, false));
+    await quickUp(stack.deleteLine(m2).acknowledge(...smallCluster, `host-gone:${m2}`));
+    assert.ok(cluster.inventoryGroup("lb").includes(balancer.name));
+    assert.ok(!cluster.inventoryGroup("masters").includes(m2));
+  });
 
 it("an old state starts no retirement for a master whose address a declared load balancer has", async () => {
   const stack = await adoptedStack();

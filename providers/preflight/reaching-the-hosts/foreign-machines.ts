@@ -11,7 +11,7 @@ import {
 } from "../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../openshift/host/facts.ts";
 import { differingMachine } from "../../openshift/host/identity.ts";
-import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { type MasterFacts, isEmptyMachine } from "../../openshift/master/facts.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { clusterTraceOf, isTraceUnknown } from "../host-identities.ts";
 import { nodesCalledLike } from "../nodes/known-nodes.ts";
@@ -45,6 +45,9 @@ function whyForeign(name: string, facts: MasterFacts, { world, change, known }: 
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
     return isOthers ? `the machine at ${address} runs the etcd of another cluster` : undefined;
   }
+  // clones of one image share their machine id
+  if (isEmptyMachine(facts) && facts.listeners.length > 0)
+    return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
   return isSwitchedOff(facts) || isKnownToCluster(name, world, change)
     ? undefined
     : `the machine at ${address} runs services, and the cluster does not know it`;

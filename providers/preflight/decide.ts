@@ -75,7 +75,9 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const lateReturns = decideLateReturns(situation, returns);
   const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
   const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
-  const members = decideMembers(situation, masters, retirements.candidates);
+  // a deleted line that starts no retirement may still leave a former member in the lists
+  const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
+  const members = decideMembers(situation, masters, retiring);
   const nodes = decideNodes(situation);
 
   let ledger = withOperations(withOperations(known, "master", masters), "etcd", members);

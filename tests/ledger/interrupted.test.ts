@@ -5,7 +5,14 @@ import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
-import { addMaster, installHaproxy, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import {
+  addMaster,
+  installHaproxy,
+  reinstall,
+  setPower,
+  site,
+  takeOutOfService,
+} from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
@@ -245,4 +252,13 @@ it("an old state does not remove a former node that is a load balancer now from 
   const { plan } = await stack.restoreState(state).mustUp();
   assert.match(oneLineOf(plan), /only forgotten: node-1\S+, since .* lists it in \[lb\] instead of \[nodes\]/);
   assert.ok(cluster.inventoryGroup("lb").includes(name));
+});
+
+it("a master that was removed manually and is declared as a node leaves the lists of members in one run", async () => {
+  const stack = await adoptedStack();
+  const machine = stack.cluster.machine(m2);
+  takeOutOfService(stack.cluster, machine);
+  const { actions } = await stack.deleteLine(m2).putLine(m2, { address: machine.address }, "nodes").mustUp();
+  assert.ok(actions.includes("edit master-0 master-config.yaml"), actions.join("\n"));
+  await assertNoAction(stack);
 });

@@ -9,7 +9,7 @@ import type { Cluster } from "../model/cluster.ts";
 import type { Machine } from "../model/machine.ts";
 import { shortName } from "../model/texts.ts";
 import { type Exceptions, allowedGains, allowedLosses, isQuorumRiskAccepted, isReportedMissing } from "./exceptions.ts";
-import { type Part, type PartKind, kindOfPart, partsOf } from "./parts.ts";
+import { type Part, type PartKind, balancerOfPart, kindOfPart, partsOf } from "./parts.ts";
 import type { Violation } from "./violation.ts";
 
 /** `member`: a master's line without `etcd: false`, or a line in `etcd.hosts`. */
@@ -160,13 +160,19 @@ export class Auditor {
       const { history, machine } = watched;
       const isReported = (part: Part): boolean =>
         history.forgotten.includes(part) && isReportedMissing(part, machine.name, pages);
-      history.turnedOff = history.turnedOff.filter((part) => !isReported(part));
+      history.turnedOff = history.turnedOff.filter((part) => !isReported(part) && !this.#isAtUndeclaredBalancer(part));
       Object.assign(watched.history, { settled: [...watched.declared], isChanging: false });
       // A node whose line is put back stays as it is; the plan lists what to undo.
       if (!watched.declared.includes("masters")) continue;
       for (const kind of new Set(watched.history.turnedOff.map(kindOfPart)))
         if (watched.needs(kind)) this.#report(5, `a declared master is left without its ${kind}`, watched);
     }
+  }
+
+  /** No run edits a load balancer that has no line. */
+  #isAtUndeclaredBalancer(part: Part): boolean {
+    const balancer = balancerOfPart(part);
+    return balancer !== undefined && !(balancer in linesOf(this.#config, "loadBalancers"));
   }
 
   #report(invariant: Violation["invariant"], kind: string, { machine }: Watched, step?: Step): void {

@@ -1,7 +1,7 @@
 /** Acknowledged risks and documented behaviour that the invariants would otherwise report. */
 import type { Step } from "../../providers/change/step.ts";
 import type { StackConfig } from "../config.ts";
-import { type Part, type PartKind, kindOfPart } from "./parts.ts";
+import { type Part, type PartKind, balancerOfPart, kindOfPart } from "./parts.ts";
 
 /** A host has lost or gained a part. */
 interface Effect {
@@ -62,11 +62,10 @@ export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =
 
 /** Invariant 5: without the state, a missing part may be an administrator's doing, so reporting it is enough. */
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {
-  const [, balancer = ""] = /^traffic:(\S+)/.exec(part) ?? [];
   const reports: Partial<Record<PartKind, string>> = {
     controllers: `the controllers of ${host} are disabled`,
     "etcd group": `${host} has a member of etcd: put it into \\[etcd\\]`,
-    traffic: `${balancer}: \\S+ of \\S+ \\S+ was taken out of service at run time`,
+    traffic: `${balancerOfPart(part) ?? ""}: \\S+ of \\S+ \\S+ was taken out of service at run time`,
   };
   const report = reports[kindOfPart(part)];
   return report !== undefined && new RegExp(report).test(pages.replaceAll(/\s+/g, " "));

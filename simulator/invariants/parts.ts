@@ -26,6 +26,8 @@ export type Part = PartKind | `${PartKind}:${string}`;
 
 export const kindOfPart = (part: Part): PartKind => part.replace(/:.*/, "") as PartKind;
 
+export const balancerOfPart = (part: Part): string | undefined => /^(?:server line|traffic):(\S+)/.exec(part)?.[1];
+
 const watchedGroups = ["masters", "nodes", "lb", "routers", "staging"];
 
 /** A line at the machine's address is its own only if the machine has a server for that port. */

@@ -262,3 +262,9 @@ it("a master that was removed manually and is declared as a node leaves the list
   assert.ok(actions.includes("edit master-0 master-config.yaml"), actions.join("\n"));
   await assertNoAction(stack);
 });
+
+it("a return says that a load balancer without a line does not get the master back", async () => {
+  const stack = await beforeArrival("return");
+  const { plan } = await stack.deleteLine(site.balancer(1).name).mustUp();
+  assert.match(oneLineOf(plan), /lb-1\S+ is no longer declared: if it is in use, add master-3\S+ to its pools/);
+});

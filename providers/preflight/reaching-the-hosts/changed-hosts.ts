@@ -74,6 +74,11 @@ export function checkChangedHosts(world: World, change: Change, memory: LastUp):
     ],
     passing: [],
     notes: [...(removes ? [] : refusalTexts(refusalsFor("member"))), ...needless],
+    left: Object.keys(returningHosts(change)).flatMap((master) =>
+      forgotten.map(
+        (name) => `the load balancer ${name} is no longer declared: if it is in use, add ${master} to its pools`,
+      ),
+    ),
   };
 }
 

@@ -69,9 +69,9 @@ const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
   },
   prepare: nothing,
   require: nothing,
-  ended: (resource, error) => {
+  ended: (_resource, error) => {
     const entry = cluster.journal[run];
-    if (entry !== undefined) entry.last = { resource, isDone: error === undefined };
+    if (entry !== undefined && error !== undefined) entry.hasFailed = true;
   },
   leftBehind: nothing,
   readBack: nothing,

@@ -209,10 +209,7 @@ function localProbes(cluster: Cluster): LocalProbes {
             signers: archive.content.pki.signers,
           })),
       ),
-    wasLastRunInterrupted: () => {
-      const run = Object.values(cluster.journal).at(-1);
-      return Promise.resolve(run !== undefined && !(run.last?.resource === "RetirementReport" && run.last.isDone));
-    },
+    wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
     orLaterBackup: (record, kind) =>
       orLater(record, (other) => other.kind === kind && record.archive.includes(`/${other.host}/`)),

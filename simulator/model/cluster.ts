@@ -50,8 +50,8 @@ export interface Volume {
 export interface JournalEntry {
   readonly subject: RunSubject;
   readonly steps: Pick<StepBegins, "resource" | "does" | "host">[];
-  /** The resource that was updated last, and whether that succeeded. */
-  last?: { readonly resource: string; readonly isDone: boolean };
+  /** A resource failed, or was killed. */
+  hasFailed?: true;
 }
 
 export const masterRoleLabel = "node-role.kubernetes.io/master=true";

@@ -82,6 +82,14 @@ class Watched {
     return this.#rolesNeeding(kind).some((role) => this.declared.includes(role));
   }
 
+  /** A retirement has got as far as its member or its inventory line, and no return has finished since. */
+  get isRetired(): boolean {
+    const { turnedOff, settled } = this.history;
+    return (
+      turnedOff.includes("inventory group:masters") || (turnedOff.includes("member") && !settled.includes("masters"))
+    );
+  }
+
   /** Its line was deleted, or has got `etcd: false`. */
   mayLose(kind: PartKind, retireNodes: boolean): boolean {
     const { everDeclared } = this.history;
@@ -148,7 +156,7 @@ export class Auditor {
       step: step.do,
       isNeeded: watched.needs(kind),
       hasMember: watched.parts.has("member"),
-      isRetired: watched.history.turnedOff.includes("inventory group:masters"),
+      isRetired: watched.isRetired,
       isChangeOpen: this.#watched.some(({ history }) => history.isChanging),
     };
     return Object.values(exceptions).some((applies) => applies(effect));

@@ -118,10 +118,13 @@ function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Ch
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, "apiserver.yaml", facts.apiPort, false),
   ];
+  // a first start makes flanneld read its file
+  const first = firstStartOf(name, facts, world, change);
+  const isFirstStartDue = first !== undefined && serviceSteps(name, facts, first).length > 0;
   return [
     ...credentialSteps(name, world),
     ...(edits.length > 0 ? [...off, ...edits] : []),
-    ...flannelSteps(name, flannel, firstStartOf(name, facts, world, change) ? undefined : facts.flanneld),
+    ...flannelSteps(name, flannel, isFirstStartDue ? undefined : facts.flanneld),
   ];
 }
 

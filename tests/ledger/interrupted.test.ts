@@ -175,3 +175,11 @@ it("after a lost state, the plan reports a member that an interrupted rejoin has
   await quickUp(stack, failAt("edit-inventory"));
   assert.match(oneLineOf((await stack.restoreState().mustUp()).plan), /has a member of etcd: put it into \[etcd\]/);
 });
+
+it("a new machine's flanneld is restarted if its file is edited after the first start", async () => {
+  const stack = await beforeArrival("return");
+  stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
+  await quickUp(stack, killAt("join-member"));
+  const { actions } = await quickUp(stack.putLine(m3, { etcd: false }));
+  assert.ok(actions.includes("restart-flannel master-3"), actions.join("\n"));
+});

@@ -20,7 +20,10 @@ async function needsManualWork(stack: Stack, accepted: Stack["config"]): Promise
 
 for (const [name, { before, request }] of Object.entries(requestedOperations))
   void it(`${name} is killed, and its state is lost or replaced`, async () => {
-    const start = await adoptedStack({ masters: 5, nodes: 2 }, { retireNodes: true, acknowledge: [...smallClusterRisks] });
+    const start = await adoptedStack(
+      { masters: 5, nodes: 2 },
+      { retireNodes: true, acknowledge: [...smallClusterRisks] },
+    );
     const states = new Set([undefined, start.state]);
     if (before?.(start, 1)) await quickUp(start);
     states.add(start.state);
@@ -28,7 +31,9 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
     request(start, 1);
     const { steps } = await quickUp(start.copy());
     const lastOfEachKind = steps.filter((step, at) => steps.findLastIndex((other) => other.do === step.do) === at);
-    const usual = lastOfEachKind.filter((step) => ["restart-master", "put-back", "restore-node", "delete-node"].includes(step.do));
+    const usual = lastOfEachKind.filter((step) =>
+      ["restart-master", "put-back", "restore-node", "delete-node"].includes(step.do),
+    );
     assert.notDeepEqual(usual, []);
     for (const step of playsAll ? steps : usual) {
       const killed = start.copy();

@@ -46,7 +46,13 @@ import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { escapeControls, firstOfList } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import type { Situation } from "../decision.ts";
-import { type ClusterTrace, type IdentityKind, clusterTraceOf, identityOfRetiring, isTraceUnknown } from "../host-identities.ts";
+import {
+  type ClusterTrace,
+  type IdentityKind,
+  clusterTraceOf,
+  identityOfRetiring,
+  isTraceUnknown,
+} from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";

@@ -9,7 +9,7 @@ import type { Stack } from "../../simulator/stack.ts";
 import { masterName, nodeName } from "./support.ts";
 
 /** The two operations of a pair are about different hosts: `n` is 0 for the first, and 1 for the second. */
-interface RequestedOperation {
+interface OperationRequest {
   /** A change that is finished before either operation begins. */
   readonly before?: (stack: Stack, n: number) => unknown;
   readonly request: (stack: Stack, n: number) => unknown;
@@ -20,7 +20,7 @@ const retire = (stack: Stack, n: number): Stack => stack.deleteLine(chosenMaster
 const withoutMember = (stack: Stack, n: number): Stack => stack.putLine(chosenMaster(n), { etcd: false });
 const declare = (stack: Stack, n: number): Stack => stack.putLine(chosenMaster(n));
 
-export const requestedOperations: Readonly<Record<string, RequestedOperation>> = {
+export const requestedOperations: Readonly<Record<string, OperationRequest>> = {
   "a retirement": { request: retire },
   "a node's retirement": { request: (stack, n) => stack.deleteLine(nodeName(n)) },
   "a member's removal": { request: withoutMember },

@@ -160,7 +160,12 @@ describe("a wrong host at a known address", () => {
   });
   it("a member that is gone is none that changed: the one that leaves was removed", () => {
     const state = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
-    assert.deepEqual(checkChangedHosts(state, change, memory(known)), { refusals: [], passing: [], notes: [] });
+    assert.deepEqual(checkChangedHosts(state, change, memory(known)), {
+      refusals: [],
+      passing: [],
+      notes: [],
+      left: [],
+    });
   });
   it("an acknowledged risk that is met no more is told", () => {
     const risk = withRisks(same, `machine-changed:${master(1)}`);

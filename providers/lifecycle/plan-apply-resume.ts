@@ -127,11 +127,13 @@ export class Lifecycle {
       // a later resource has undone this one's work: a blocked drain puts server lines back
       const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(changeToPlan(kind, change));
       if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
-      const before = this.#hostsBefore(olds, inputs);
-      if (this.#isLast && preview === true) {
-        const refusal = await this.#pages.showPlan(world, change, before, [...waitingOrder(session.settings).keys()]);
-        if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
-      } else if (this.#isLast && !this.differs(olds, inputs)) await this.#pages.showEnd(world, change, before);
+      if (this.#isLast) {
+        const before = this.#hostsBefore(olds, inputs);
+        if (preview === true) {
+          const refusal = await this.#pages.showPlan(world, change, before, [...waitingOrder(session.settings).keys()]);
+          if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
+        } else if (!this.differs(olds, inputs)) await this.#pages.showEnd(world, change, before);
+      }
       const files = shownFiles(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
     } catch (error) {

@@ -11,11 +11,10 @@ import { identityAtBalancer, switchableLines } from "../openshift/haproxy/switch
 import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { returningHosts, returningMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { identityOf } from "../openshift/host/identity.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { planBalancerReturn } from "./plan-return.ts";
-import { isOutOfPool } from "./plan.ts";
+import { isOutOfPool, putBackStep } from "./plan.ts";
 
 /** @throws Refusal where a haproxy would stay without a master that has not come back yet */
 export const planPoolsIn: Planner = (world, change) => {
@@ -36,10 +35,7 @@ export const planPoolsIn: Planner = (world, change) => {
           `${name} cannot be put back into the pools of ${balancer}: ${why}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
           { about: `${name} ${balancer}` },
         );
-    const putBack = (name: string): Step => {
-      const title = `put ${name} back into the pools`;
-      return { do: "put-back", host: balancer, balancer, node: identityOf(name, change), title };
-    };
+    const putBack = (name: string): Step => putBackStep(name, balancer, change);
     // this run disables a new machine in the file: that is undone first, so that the file is as the edit expects it
     const keptOut = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
     // a killed run may have left a master disabled

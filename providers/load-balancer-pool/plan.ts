@@ -40,6 +40,7 @@ import {
   stayingMasters,
 } from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
@@ -65,6 +66,14 @@ declare module "../change/step.ts" {
     "put-back": { readonly node: HostIdentity; readonly balancer: string };
   }
 }
+
+export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
+  do: "put-back",
+  host: balancer,
+  balancer,
+  node: identityOf(master, change),
+  title: `put ${master} back into the pools`,
+});
 
 /** The servers that stay must be UP. */
 export function serversNotUp(step: Step<"balance">, world: World): string | undefined {

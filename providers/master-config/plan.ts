@@ -15,7 +15,7 @@ import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { withAdoptedServers } from "../load-balancer-pool/adopted-servers.ts";
-import { describeTakeOut, isOutOfPool } from "../load-balancer-pool/plan.ts";
+import { describeTakeOut, isOutOfPool, putBackStep } from "../load-balancer-pool/plan.ts";
 import { leasesHeldBy } from "../openshift/cluster/leases.ts";
 import type { HostIdentity } from "../openshift/host/addresses.ts";
 import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
@@ -72,14 +72,6 @@ export const mastersRestartedAfterReturn = (world: World, change: Change): strin
         return facts !== undefined && isApiOlderThanConfig(facts);
       })
     : [];
-
-const putBackStep = (host: string, balancer: string, change: Change): Step => ({
-  do: "put-back",
-  host: balancer,
-  balancer,
-  node: identityOf(host, change),
-  title: `put ${host} back into the pools`,
-});
 
 /** Our mark in a file shows that a run has left the master out, also if the state of that run is lost. */
 const markedOutSteps = (host: string, world: World, change: Change): Step[] =>

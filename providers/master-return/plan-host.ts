@@ -60,7 +60,10 @@ export const ownMasterConfig = (name: string, world: World): FileFacts | undefin
 export function planOwnSteps(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];
   const facts = stayingMasterFacts(world, name);
-  const files = master.wasOut ? ownFileSteps(name, facts, world, change) : [];
+  const first = firstStartOf(name, facts, world, change);
+  const start = serviceSteps(name, facts, first);
+  const isFirstStartDue = first !== undefined && start.length > 0;
+  const files = master.wasOut ? ownFileSteps(name, world, change, isFirstStartDue) : [];
   const isOff = (manifest: string): boolean =>
     !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
   const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff("etcd.yaml");
@@ -79,7 +82,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
       ...files,
       ...staleEtcdSteps(name, facts, world, change),
       ...early,
-      ...serviceSteps(name, facts, firstStartOf(name, facts, world, change)),
+      ...start,
       ...takeOutSteps(name, world, change),
     ]),
     ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
@@ -99,8 +102,12 @@ function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: 
   return isStale && runsEtcd(facts) ? etcdOffSteps(facts, name) : [];
 }
 
-/** Its credentials, and today's members in its own lists. */
-function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
+/**
+ * Restores the master's credentials, and writes the current members into its own lists.
+ * @param isFirstStartDue the first start of a new machine follows, which makes flanneld read its file
+ */
+function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
+  const facts = stayingMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
     const made = file && editOfHostFile(name, file, edit);
     return made ? [fileEditStep(name, made, title, [])] : [];
@@ -118,9 +125,6 @@ function ownFileSteps(name: string, facts: MasterFacts, world: World, change: Ch
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, "apiserver.yaml", facts.apiPort, false),
   ];
-  // a first start makes flanneld read its file
-  const first = firstStartOf(name, facts, world, change);
-  const isFirstStartDue = first !== undefined && serviceSteps(name, facts, first).length > 0;
   return [
     ...credentialSteps(name, world),
     ...(edits.length > 0 ? [...off, ...edits] : []),

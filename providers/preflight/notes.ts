@@ -16,6 +16,7 @@ import {
 } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
+import { isManifestDisabled } from "../openshift/master/facts.ts";
 import { hostsInBrief } from "../pages/outline.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -109,7 +110,7 @@ export const checkDisabledControllers: PreflightCheck = (world, change) => ({
   left: stayingMasters(change).flatMap((name) => {
     const facts = world.hosts[name];
     const { manifest } = controllersPod;
-    if (!isReachable(facts) || facts.pods.includes(manifest) || !facts.disabledPods.includes(manifest)) return [];
+    if (!isReachable(facts) || !isManifestDisabled(facts, manifest)) return [];
     return `the controllers of ${name} are disabled: to start them, move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
   }),
 });

@@ -555,7 +555,7 @@ export function poweredOff(world: World, name: string): World {
   const { cluster } = world;
   if (!("nodes" in cluster)) return unreachable(world, name);
   const nodes = cluster.nodes.map((node) => (node.name === name ? { ...node, ready: false } : node));
-  return { ...unreachable(world, name), cluster: { ...cluster, nodes } };
+  return withCluster(unreachable(world, name), { nodes });
 }
 
 type FileKey = keyof MasterFacts["files"];

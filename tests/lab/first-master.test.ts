@@ -406,6 +406,7 @@ describe("dead", onlyWithAll, () => {
     assertSucceeded(seen);
     const { backups } = (await stack.outputs()) as { backups: Record<string, { sha256: string }> };
     assert.ok(seen.output.includes((backups["master-0.example.com"]?.sha256 ?? "none").slice(0, 12)), "its hash");
+    assert.doesNotMatch(seen.output, /master-0\.example\.com: (back up|API off|controllers off)/);
     const ran = await stack.up();
     assertSucceeded(ran);
     assert.equal(await authorityFiles(newFirst), before0);

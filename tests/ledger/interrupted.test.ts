@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { newMachineRisk } from "../../simulator/config.ts";
+import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { announcesSecondRun } from "../../simulator/invariants/second-run.ts";
 import { reinstall, setPower, site } from "../../simulator/model/install.ts";
@@ -12,7 +12,6 @@ import { assertNoAction, assertNoUpdate, masterName, oneLineOf, quickUp, refusal
 import { beforeArrival } from "./stories.ts";
 
 const [m2, m3, m4] = [masterName(2), masterName(3), masterName(4)];
-const smallCluster = ["even-members", "below-three-masters"];
 
 it("a rejoin that is killed after its last edit is still verified", async () => {
   const stack = await beforeArrival("rejoin");
@@ -23,7 +22,7 @@ it("a rejoin that is killed after its last edit is still verified", async () => 
 });
 
 it("a return that is killed late adds its master to [etcd] while another master is retired", async () => {
-  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.putLine(m2, { etcd: false }));
   await quickUp(stack.deleteLine(m2));
   await quickUp(stack.putLine(m2), killAt("restore-node", "after"));
@@ -34,7 +33,7 @@ it("a return that is killed late adds its master to [etcd] while another master 
 });
 
 it("a return that leaves an API restart to the next run says so", async () => {
-  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m4));
   await stack.deleteLine(m3).up({ skipPreview: true, stop: failAt("restart-master") });
   const run = await stack.putLine(m3).mustUp();
@@ -63,9 +62,9 @@ it("a replacement that continues with `etcd: false` says that the next run clean
 });
 
 it("a lost state, a lost machine and a half-finished retirement have a way out", async () => {
-  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m3), killAt("remove-member"));
-  const accepted = [...smallCluster, newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m4)))];
+  const accepted = [...smallClusterRisks, newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m4)))];
   stack.restoreState();
   assert.match(await refusalOfUp(stack.acknowledge(...accepted)), /power it off, delete the line of master-4/);
   setPower(stack.cluster, stack.cluster.machine(m4), false);
@@ -100,7 +99,7 @@ it("a replacement that is given up and then taken up again still removes the los
 });
 
 it("a master whose rejoin was interrupted gets the next joining member in its etcd.conf", async () => {
-  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.putLine(m2, { etcd: false }).putLine(m3, { etcd: false }));
   await quickUp(stack.putLine(m3), killAt("restart-master"));
   assert.ok((await quickUp(stack.putLine(m2))).actions.includes("edit master-3 etcd.conf"));
@@ -108,7 +107,7 @@ it("a master whose rejoin was interrupted gets the next joining member in its et
 });
 
 it("a retired and a half-retired master return one after the other, and list each other", async () => {
-  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallCluster);
+  const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m2));
   await quickUp(stack.deleteLine(m3), killAt("cordon"));
   assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /undo the change to the line of master-2/);
@@ -122,7 +121,7 @@ it("a master whose return left a node behind is edited as a remaining master by 
   const stack = await adoptedStack({ members: [site.master(0), site.master(1), site.etcd(2)] });
   await quickUp(
     stack
-      .acknowledge(...smallCluster)
+      .acknowledge(...smallClusterRisks)
       .deleteLine(m2)
       .deleteLine(m3),
   );

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { smallClusterRisks } from "../../simulator/config.ts";
 import { addMaster, installHaproxy, setPower, site, takeOutOfService } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { haproxyCfg } from "../../simulator/model/texts.ts";
@@ -10,7 +11,6 @@ import { assertNoAction, masterName, nodeName, oneLineOf, quickUp, refusalOfUp }
 import { beforeArrival } from "./stories.ts";
 
 const [m2, m3] = [masterName(2), masterName(3)];
-const smallCluster = ["even-members", "below-three-masters"];
 
 it("a retired master's line does not adopt another master at its address", async () => {
   const stack = await beforeArrival("return");
@@ -36,7 +36,7 @@ for (const kind of ["another machine", "a clone"])
     const { address, id } = cluster.machine(m2);
     const balancer = cluster.addMachine("lb-2.example.com", address, kind === "a clone" ? id : undefined);
     installHaproxy(cluster, balancer, haproxyCfg(cluster.servingMasters, false));
-    await quickUp(stack.deleteLine(m2).acknowledge(...smallCluster, `host-gone:${m2}`));
+    await quickUp(stack.deleteLine(m2).acknowledge(...smallClusterRisks, `host-gone:${m2}`));
     assert.ok(cluster.inventoryGroup("lb").includes(balancer.name));
     assert.ok(!cluster.inventoryGroup("masters").includes(m2));
   });

@@ -1,4 +1,4 @@
-import type { HostAddresses } from "./facts.ts";
+import type { HostAddresses, IdentityFacts } from "./facts.ts";
 
 /** A host as the pure editors see it: its exact names and every address it is known by. */
 export interface HostIdentity {
@@ -51,3 +51,7 @@ export function mayBeSameHost(called: string, name: string): boolean {
   const [first, second] = [called.toLowerCase(), name.toLowerCase()];
   return first !== "" && (first === second || second.startsWith(`${first}.`) || first.startsWith(`${second}.`));
 }
+
+/** Whether the host's short or full host name matches `name`. */
+export const hasHostName = ({ hostname, fullName = "" }: IdentityFacts, name: string): boolean =>
+  mayBeSameHost(hostname, name) || mayBeSameHost(fullName, name);

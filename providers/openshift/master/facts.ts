@@ -126,6 +126,10 @@ export const hasEtcdService = ({ etcdService }: MasterFacts): boolean =>
 export const runsEtcd = (facts: MasterFacts): boolean =>
   hasEtcdService(facts) || facts.pods.includes("etcd.yaml") || facts.listeners.some(({ port }) => port === 2379);
 
+/** The manifest is in `disabled/`, and not in the kubelet's directory too. */
+export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
+  disabledPods.includes(manifest) && !pods.includes(manifest);
+
 /** The manifest of etcd's static pod is there, in its place or disabled. */
 export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
   [...pods, ...disabledPods].includes("etcd.yaml");

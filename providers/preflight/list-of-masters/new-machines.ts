@@ -3,7 +3,7 @@ import { type Judgement, joinJudgements } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
 import { etcdRefusals } from "../../etcd-membership/health.ts";
 import { archiveDue, losingMember, lostMemberOf } from "../../master-return/new-machine/plan.ts";
-import { mayBeSameHost } from "../../openshift/host/addresses.ts";
+import { hasHostName } from "../../openshift/host/addresses.ts";
 import { returningHosts, stayingAs } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable } from "../../openshift/host/facts.ts";
 import { identityOf, nodeNameOf } from "../../openshift/host/identity.ts";
@@ -61,12 +61,11 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
 
 /** Its kubelet would register a Node of that name, after the member has joined. */
 function refuseOtherName(name: string, world: World, change: Change): Refusal[] {
-  const { hostname = "", fullName = "" } = ifReachable(world.hosts[name])?.identity ?? {};
-  const known = [name, ...identityOf(name, change).addresses];
-  if (hostname === "" || known.some((each) => mayBeSameHost(hostname, each) || mayBeSameHost(fullName, each)))
-    return [];
+  const identity = ifReachable(world.hosts[name])?.identity;
+  if (identity === undefined || identity.hostname === "") return [];
+  if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
   const node = escapeControls(nodeNameOf(name, change));
-  const text = `the new machine of ${name} has the host name ${escapeControls(hostname)}, so it would not register as the Node ${node}. If it is the right machine, run \`hostnamectl set-hostname ${node}\` there; otherwise take its line out`;
+  const text = `the new machine of ${name} has the host name ${escapeControls(identity.hostname)}, so it would not register as the Node ${node}. If it is the right machine, run \`hostnamectl set-hostname ${node}\` there; otherwise take its line out`;
   return [new Refusal("return-other-name", text, { about: name })];
 }
 

@@ -23,7 +23,7 @@ import { withReturning } from "../../openshift/host/change-edits.ts";
 import { staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
 import { differingMachine } from "../../openshift/host/identity.ts";
-import { hasEtcdManifest, isEmptyMachine } from "../../openshift/master/facts.ts";
+import { hasEtcdManifest, isEmptyMachine, isManifestDisabled } from "../../openshift/master/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
 import { type Situation, settleOperation } from "../decision.ts";
@@ -150,8 +150,7 @@ function hasRegisteredAgain(name: string, was: Identity, situation: Situation): 
   const { world, change } = situation;
   const facts = ifReachable(world.hosts[name]);
   if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
-  const isDisabled = (manifest: string): boolean =>
-    facts.disabledPods.includes(manifest) && !facts.pods.includes(manifest);
+  const isDisabled = (manifest: string): boolean => isManifestDisabled(facts, manifest);
   return isReinstalled(name, was, situation) && ["apiserver.yaml", "controller.yaml"].some(isDisabled);
 }
 

@@ -20,6 +20,7 @@ import { escapeControls } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { brokenHosts, orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
 import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
+import { clusterTraceOf } from "../host-identities.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
@@ -114,10 +115,9 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
  * up to 40 s to notice that a machine is off.
  */
 function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
-  const cluster = ifReachable(world.cluster);
-  if (cluster === undefined || !isAcceptedGone(name, world, change)) return [];
-  const isReady = cluster.nodes.some((node) => node.name === name && node.ready);
-  if (!isReady || !cluster.endpoints.addresses.includes(leavingHosts(change)[name]?.address ?? "")) return [];
+  if (!isAcceptedGone(name, world, change)) return [];
+  const { node, serves } = clusterTraceOf(name, world, change);
+  if (node?.ready !== true || !serves) return [];
   const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off`;
   return [new Refusal("gone-host-running", text, { about: name })];
 }

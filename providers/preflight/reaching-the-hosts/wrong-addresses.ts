@@ -2,7 +2,7 @@
 import { possibleNodes } from "../../change/host-names.ts";
 import type { Change, World } from "../../change/world.ts";
 import type { ClusterFacts } from "../../openshift/cluster/facts.ts";
-import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
+import { canonicalAddress, hasHostName } from "../../openshift/host/addresses.ts";
 import {
   allWithRole,
   leavingHosts,
@@ -31,8 +31,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
   return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
-    const hostnames = [facts.identity.hostname, facts.identity.fullName ?? ""].filter((hostname) => hostname !== "");
-    const fits = (other: string): boolean => hostnames.some((hostname) => mayBeSameHost(hostname, other));
+    const fits = (other: string): boolean => hasHostName(facts.identity, other);
     if ([name, nodeNameOf(name, change)].some(fits)) return [];
     // without a Node of its own name it may be any of them
     const other = [...all, ...(nodes.has(name) ? nodes : [])].find(

@@ -10,13 +10,12 @@ import { apiLines, identityAtBalancer } from "../../../openshift/haproxy/switch.
 import { canonicalAddress, mayBeSameHost } from "../../../openshift/host/addresses.ts";
 import { stayingMasters } from "../../../openshift/host/change-hosts.ts";
 import { isReachable } from "../../../openshift/host/facts.ts";
-import type { MasterFacts } from "../../../openshift/master/facts.ts";
+import { type MasterFacts, isManifestDisabled } from "../../../openshift/master/facts.ts";
 import { unlessRefused } from "../../../text/refusal.ts";
 import type { UndeclaredHost } from "./hosts.ts";
 
 /** Its API's manifest lies in `disabled/`: the first thing on the host itself that a retirement does. */
-export const isApiDisabled = ({ pods, disabledPods }: MasterFacts): boolean =>
-  !pods.includes("apiserver.yaml") && disabledPods.includes("apiserver.yaml");
+export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, "apiserver.yaml");
 
 /** The haproxies whose API pool lacks this host's server line. */
 export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>

@@ -25,7 +25,13 @@ import { checkReturns } from "./list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkLeavingNodes, checkPoolsOfNodes, checkRoutersElsewhere } from "./nodes/checks.ts";
-import { checkControllersLease, checkDisabledControllers, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
+import {
+  checkControllersLease,
+  checkCordonedMasters,
+  checkDisabledControllers,
+  checkGoneHosts,
+  checkWaitingRestarts,
+} from "./notes.ts";
 import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "./other-files.ts";
 import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "./reaching-the-hosts/clocks.ts";
@@ -112,6 +118,7 @@ export function judgeChange(
     checkLeftovers,
     checkControllersLease,
     checkDisabledControllers,
+    checkCordonedMasters,
     checkGoneHosts,
     checkWaitingRestarts,
     checkEarlyAcceptance,

@@ -64,6 +64,7 @@ export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {
   const reports: Partial<Record<PartKind, string>> = {
     controllers: `the controllers of ${host} are disabled`,
+    scheduling: `${host} is cordoned`,
     "etcd group": `${host} has a member of etcd: put it into \\[etcd\\]`,
     traffic: `${balancerOfPart(part) ?? ""}: \\S+ of \\S+ \\S+ was taken out of service at run time`,
   };

@@ -140,6 +140,18 @@ it("after a lost state, the plan reports the controllers that a killed retiremen
   assert.deepEqual(run.actions, []);
 });
 
+it("with an old state, the plan reports the cordon of a killed retirement, unless every master has one", async () => {
+  const stack = await adoptedStack();
+  const { state } = stack;
+  await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
+  const run = await stack.restoreState(state).putLine(m3).mustUp();
+  assert.match(oneLineOf(run.plan), /master-3\S* is cordoned: to schedule pods on it, run `oc adm uncordon master-3/);
+  assert.equal(stack.cluster.node(m3).unschedulable, true);
+
+  for (const node of stack.cluster.nodes) node.unschedulable = true;
+  assert.doesNotMatch((await stack.mustUp()).plan, /cordoned/);
+});
+
 it("a master that was retired while it was dead returns with `etcd: false` in one run", async () => {
   const stack = (await adoptedStack()).acknowledge(`host-gone:${m3}`);
   setPower(stack.cluster, stack.cluster.machine(m3), false);

@@ -1,4 +1,4 @@
-/** Checks that refuse nothing: notes on hosts that are gone, on the controllers, on cordons, and on restarts that were put off. */
+/** Checks that refuse nothing: notes on hosts that are gone, controllers, cordons and postponed restarts. */
 import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
 import type { PreflightCheck } from "../change/judgement.ts";

@@ -10,7 +10,7 @@ interface Effect {
   /** The host's lines say that it has this part. `etcd: false` says that it has no member. */
   readonly isNeeded: boolean;
   readonly hasMember: boolean;
-  /** A run has removed it from [masters], and none has put it back yet. */
+  /** A retirement has removed its member or its line in [masters], and no return has finished since. */
   readonly isRetired: boolean;
   /** The lines of some host have changed since the last successful `up`. */
   readonly isChangeOpen: boolean;

@@ -5,7 +5,7 @@ import type { Change, World } from "../../change/world.ts";
 import { groupBy, mapValues } from "../../collections.ts";
 import type { NodeBinding } from "../../ledger/ledger.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
-import { canonicalAddress, mayBeSameHost } from "../../openshift/host/addresses.ts";
+import { canonicalAddress, hasHostName } from "../../openshift/host/addresses.ts";
 import { stayingHosts } from "../../openshift/host/change-hosts.ts";
 import { type IdentityFacts, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { isAddress } from "../../settings.ts";
@@ -63,7 +63,5 @@ export function declaredNodesNow(world: World, change: Change, before: NodeBindi
 }
 
 /** The Nodes that have a name by which this host calls itself. */
-export const nodesCalledLike = ({ hostname, fullName = "" }: IdentityFacts, { cluster }: World): ClusterNode[] =>
-  (ifReachable(cluster)?.nodes ?? []).filter((node) =>
-    [hostname, fullName].some((name) => mayBeSameHost(name, ownNodeName(node))),
-  );
+export const nodesCalledLike = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
+  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));

@@ -206,10 +206,10 @@ export const settingsSchema = z.strictObject({
       z
         .string()
         .regex(
-          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
+          /^(below-three-masters|even-members|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|lost-replicas|egress-lost|no-host-left|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64})?)$/,
           {
             error:
-              "expected below-three-masters, even-members, authority-lost, second-member, host-gone:<name>, member-down:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, no-host-left:<router or registry>, machine-changed:<name>, member-changed:<name> (both with :<id> behind it, if wanted), balancer-forgotten:<name>, resume:<name> or lone-server:<pool>",
+              "expected below-three-masters, even-members, authority-lost, second-member, host-gone:<name>, member-down:<name>, evict-bare-pods:<name>, local-data:<name>, lost-replicas:<name>, egress-lost:<name>, no-host-left:<workload>, machine-changed:<name>, member-changed:<name> (both with :<id> behind it, if wanted), balancer-forgotten:<name>, resume:<name> or lone-server:<pool>",
           },
         ),
     )

@@ -33,8 +33,9 @@ import { knockScript } from "../providers/master-return/new-machine/apply.ts";
 import { machineProbe } from "../providers/master-return/new-machine/needs.ts";
 import { budgetProbe } from "../providers/node-drain/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/node-drain/drain-script.ts";
+import { egressProbe } from "../providers/dependents/egress-facts.ts";
+import { serverProbe, volumeProbe } from "../providers/dependents/storage-facts.ts";
 import { roomProbe, workloadProbe } from "../providers/node-drain/room/probe.ts";
-import { volumeProbe } from "../providers/node-drain/stored-volumes.ts";
 import { clusterProbe, leasesProbe } from "../providers/openshift/cluster/probe.ts";
 import { etcdBinariesScript } from "../providers/openshift/etcd/binaries.ts";
 import { surveyScript } from "../providers/openshift/etcd/member-survey.ts";
@@ -199,7 +200,11 @@ export const hostScripts = (): Record<string, string> => ({
   verifyScript: verifyScript(backupPlace("master", sampleHost, sampleRun)),
   roomProbe: roomProbe(),
   workloadProbe: workloadProbe(["default", "demo"]),
-  volumeProbe: volumeProbe(["192.0.2.1", "192.0.2.4"]),
+  volumeProbe: volumeProbe(),
+  serverProbe:
+    serverProbe([{ servers: [{ protocol: "NFS", host: "nfs.example.com" }], glusterEndpoints: ["demo/gluster"] }]) ??
+    "",
+  egressProbe: egressProbe(),
   endpointScript: endpointScript("192.0.2.4"),
   leaseScript: leaseScript("192.0.2.1", "192.0.2.4"),
   sandboxScript: sandboxScript({ bytes: 1000, addresses: ["192.0.2.1"], programs: { oc: "/usr/bin/oc" } }),

@@ -43,9 +43,9 @@ export class CapturedPages extends RunPages {
   }
 
   override judged(label: string, judgement: Judgement): void {
-    const { refusals, notes, left = [], room = [] } = judgement;
+    const { refusals, notes, left = [], room = [], dependents = [] } = judgement;
     this.refusals.push(...refusals);
-    this.notes.push(...notes, ...left, ...room);
+    this.notes.push(...notes, ...left, ...room, ...dependents);
     super.judged(label, judgement);
   }
 

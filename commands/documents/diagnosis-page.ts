@@ -94,6 +94,15 @@ interface PageSection {
   readonly verbatim?: true;
 }
 
+function dependentLines(masters: readonly RetirementAnswer[]): string[] {
+  const free = masters.filter(({ dependents }) => dependents?.length === 0).map(({ name }) => name);
+  const among = masters.map(({ name }) => name);
+  return [
+    ...new Set(masters.flatMap(({ dependents = [] }) => dependents)),
+    ...(free.length === 0 ? [] : [`${shortNames(free, among).join(", ")}: no volume, egress IP or workload was found`]),
+  ];
+}
+
 function sectionsOf(diagnosis: Diagnosis): PageSection[] {
   const { masters } = diagnosis;
   const notes = masters[0]?.toKnow.filter((text) => masters.every(({ toKnow }) => toKnow.includes(text))) ?? [];
@@ -109,6 +118,7 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
       (answer) => answer.against,
       (names) => `Against retiring ${names}`,
     ),
+    { title: "What depends on the masters", lines: dependentLines(masters) },
     { title: "A backup was last booted", lines: drillLines(diagnosis) },
     { title: "To know", lines: masters.length > 1 ? notes : [] },
     ...accept.map((section) => ({ ...section, verbatim: true as const })),

@@ -39,6 +39,9 @@ const answerSchema = z.object({
   risks: textsSchema.describe("Names for `acknowledge`"),
   accept: textSchema.optional().describe("The line of `Pulumi.<stack>.yaml` that accepts them"),
   seconds: z.number().optional(),
+  dependents: textsSchema
+    .optional()
+    .describe("What depends on it: data, egress IPs and workloads; absent if it was not checked"),
   leftToYou: textsSchema,
   toKnow: textsSchema,
 });
@@ -75,15 +78,18 @@ export function answerFor(
   const judged = judgeChange(world, change, before);
   const against = [...judged.refusals, ...judged.passing];
   const { acknowledge } = change.settings;
-  // a silent host may be alive, and a member that is down is something to mend: neither risk is suggested here
-  const risks = missingRisks(against).filter((risk) => !/^(?:host-gone|member-down):/.test(risk));
+  // a silent host may be alive, and a member that is down is something to mend: neither risk is suggested here,
+  // nor one for a check that could not be made
+  const risks = missingRisks(against.filter(({ code }) => !code.endsWith("-unanswered"))).filter(
+    (risk) => !/^(?:host-gone|member-down):/.test(risk),
+  );
   const accepted = {
     ...change,
     settings: { ...change.settings, acknowledge: [...acknowledge, ...risks] },
   };
   const again = risks.length === 0 ? judged : judgeChange(world, accepted, before);
   const faults = [...again.refusals, ...again.passing];
-  const { notes, routine = [], left = [] } = again;
+  const { notes, routine = [], left = [], dependents } = again;
   const seconds =
     faults.length > 0 ? undefined : unlessRefused(() => retirementSeconds(world, accepted, before, secondsOf));
   return {
@@ -93,6 +99,7 @@ export function answerFor(
     risks,
     ...(faults.length > 0 || risks.length === 0 ? {} : { accept: acknowledgeLine(acknowledge, risks) }),
     ...(seconds === undefined ? {} : { seconds: Math.round(seconds) }),
+    ...(dependents && world.storage && { dependents: [...dependents] }),
     leftToYou: [...left],
     toKnow: notes.filter((note) => !routine.includes(note)),
   };

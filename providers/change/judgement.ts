@@ -16,6 +16,8 @@ export interface Judgement {
   readonly left?: readonly string[];
   /** What the pods that move ask for, and which would stay Pending. */
   readonly room?: readonly string[];
+  /** What depends on the hosts that are being retired, and which checks could not be made; one sentence each. */
+  readonly dependents?: readonly string[];
 }
 
 export type PreflightCheck = (world: World, change: Change, before: HostAddresses | undefined) => Partial<Judgement>;
@@ -28,6 +30,7 @@ export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<J
   routine: parts.flatMap(({ routine = [] }) => routine),
   left: parts.flatMap(({ left = [] }) => left),
   room: parts.flatMap(({ room = [] }) => room),
+  dependents: parts.flatMap(({ dependents = [] }) => dependents),
 });
 
 export const trueUnlessRefused = (ask: () => boolean): boolean => unlessRefused(ask) ?? true;

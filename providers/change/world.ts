@@ -1,10 +1,11 @@
 /** The facts and the wanted change: all that a plan may know. */
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
+import type { EgressFacts } from "../dependents/egress-facts.ts";
+import type { StorageFacts } from "../dependents/storage-facts.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { ReturnFacts } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
-import type { StoredVolume } from "../node-drain/stored-volumes.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
@@ -33,8 +34,10 @@ export interface World {
   readonly archives?: Readonly<Record<string, readonly ArchivedAuthority[]>>;
   /** PodDisruptionBudgets and what they may select on the hosts that leave. */
   readonly budgets?: BudgetFacts | Unknown;
-  /** Volumes of the cluster whose data lies on hosts that leave; absent when nobody asked, or nobody leaves. */
-  readonly volumes?: readonly StoredVolume[] | Unknown;
+  /** The cluster's volumes and their servers; absent when nobody asked, or nobody leaves. */
+  readonly storage?: StorageFacts | Unknown;
+  /** The egress IPs of Nodes and projects; absent when nobody asked, or no host's are needed. */
+  readonly egress?: EgressFacts | Unknown;
   /** What pods ask for and Nodes offer; absent when nobody asked, or nothing moves. */
   readonly room?: RoomFacts | Unknown;
   /** Where server lines stand or stood, as the run has learnt it: for each load balancer. */
@@ -66,7 +69,8 @@ export interface LocalFacts {
 export type ExtraFacts =
   | "leftovers"
   | "budgets"
-  | "volumes"
+  | "storage"
+  | "egress"
   | "room"
   | "survey"
   | "nodes"
@@ -76,6 +80,9 @@ export type ExtraFacts =
   | "git"
   | "undeclared"
   | "forReturn";
+
+/** Collects other extra facts of the same moment, or takes them from the cache. */
+export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;
 
 /** What a run does to each host. It is derived from the ledger: see `changeOf`. */
 export interface Change extends KnownHosts {

@@ -9,11 +9,12 @@ import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
 import { isAtRest, isLeftInCluster, nobodyEverLeft, usesFlannel } from "../change/planner.ts";
-import { type Change, type ExtraFacts, type World, memberDownRisk } from "../change/world.ts";
+import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
+import { collectEgress, collectStorage } from "../dependents/look.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
 import { lookForReturn } from "../master-return/look.ts";
-import { lookAtBudgets, lookAtVolumes } from "../node-drain/look.ts";
+import { lookAtBudgets } from "../node-drain/look.ts";
 import { lookAtRoom } from "../node-drain/room/look.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
@@ -51,11 +52,15 @@ import type { Probes } from "./probes.ts";
 
 /** Each adds its part of the world; never throws. */
 const extras: Readonly<
-  Record<ExtraFacts, (session: LookAccess, world: World, change: Change) => Promise<Partial<World>>>
+  Record<
+    ExtraFacts,
+    (session: LookAccess, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
+  >
 > = {
   leftovers: lookForLeftovers,
   budgets: lookAtBudgets,
-  volumes: lookAtVolumes,
+  storage: collectStorage,
+  egress: collectEgress,
   room: lookAtRoom,
   survey: surveyMembers,
   ansible: askAnsible,
@@ -95,7 +100,7 @@ interface FactsSource {
 const ofCluster: FactsSource = { of: "cluster" };
 const ofSeveral: FactsSource = { of: "several" };
 /** Extra facts that only the cluster's API tells. */
-const clusterExtras: readonly ExtraFacts[] = ["budgets", "volumes", "room"];
+const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "room"];
 
 function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
   if (changes === "everything" || of === "several") return true;
@@ -171,15 +176,13 @@ export class CachedLooks {
       ...(await derived(JSON.stringify(left), () => this.#withLeft(change, first, left))),
     };
     const known = withSeenNames(base, change);
-    const more = await Promise.all(
-      asks.map((extra) =>
-        derived(
-          extra,
-          () => extras[extra](this.#session, base, withLeavingNodes(known)),
-          clusterExtras.includes(extra) ? ofCluster : ofSeveral,
-        ),
-      ),
-    );
+    const collect: CollectFacts = (extra) =>
+      derived(
+        extra,
+        () => extras[extra](this.#session, base, withLeavingNodes(known), collect),
+        clusterExtras.includes(extra) ? ofCluster : ofSeveral,
+      );
+    const more = await Promise.all(asks.map(collect));
     const world = Object.assign({ ...base }, ...more) as World;
     const leaves = filterKeys(leavingHosts(change), (name, { roles }) => name in world.hosts || roles.length === 0);
     return { world, change: withLeaving(known, leaves) };

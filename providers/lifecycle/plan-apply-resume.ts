@@ -22,7 +22,6 @@ import {
   mustStartNothing,
   withField,
 } from "../ledger/ledger.ts";
-import { hasOperation } from "../openshift/host/change-hosts.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { refusalPage } from "../pages/refusal-page.ts";
@@ -179,9 +178,7 @@ export class Lifecycle {
   /** Looks at the hosts; another machine at a leaving host's address counts as unreachable. */
   async #look(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { asks = [], asksForNodes = [] } = this.#kind;
-    const all = [...asks, ...(hasOperation(wanted, "nodeRemoval") ? asksForNodes : []), ...more];
-    const { world, change } = await session.look(wanted, undefined, all);
+    const { world, change } = await session.look(wanted, undefined, [...(this.#kind.asks ?? []), ...more]);
     const { known, lines } = session.learnt;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }

@@ -3,10 +3,12 @@ import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { ArchiveState, StoredFile } from "../archive/remote/local-archive.ts";
 import type { KeptFile } from "../change/undeclared-facts.ts";
 import type { LocalFacts } from "../change/world.ts";
+import type { EgressFacts } from "../dependents/egress-facts.ts";
+import type { StorageFacts } from "../dependents/storage-facts.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
-import type { StoredVolume } from "../node-drain/stored-volumes.ts";
+import type { RemoteSources } from "../node-drain/room/volumes.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { MemberAddress, MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
@@ -67,11 +69,9 @@ export interface ClusterProbes {
   cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
   /** @param jobs also lists the unfinished Jobs */
   budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<BudgetFacts | Unknown>;
-  /** @param hosts every name and address of each host being retired */
-  volumes(
-    host: RemoteHost,
-    hosts: Readonly<Record<string, readonly string[]>>,
-  ): Promise<readonly StoredVolume[] | Unknown>;
+  /** @param ofPods the volumes that pods declare without a PersistentVolume */
+  storage(host: RemoteHost, ofPods: readonly RemoteSources[]): Promise<StorageFacts | Unknown>;
+  egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   capacity(host: RemoteHost): Promise<RoomFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Objects that still refer to the hosts being retired. */

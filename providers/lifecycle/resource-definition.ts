@@ -37,8 +37,6 @@ export interface ResourceKind {
   readonly retiresNodes?: "while the Node is there" | "until done";
   /** What it has to look at besides. */
   readonly asks?: readonly ExtraFacts[];
-  /** What it has to look at besides when nodes leave. */
-  readonly asksForNodes?: readonly ExtraFacts[];
   /** What is still to be done; pure. */
   plan(world: World, change: Change, inputs: Inputs): Step[];
   /** Its part in bringing a master back. MasterReturn calls it, since a return needs the opposite order. */

@@ -55,6 +55,7 @@ export class RunPages {
   readonly #notes = new Set<string>();
   readonly #left = new Set<string>();
   #room: readonly string[] = [];
+  readonly #dependents = new Set<string>();
   readonly #done: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: RetirementRecord[] = [];
@@ -69,7 +70,11 @@ export class RunPages {
     this.#archive = archive;
   }
 
-  judged(label: string, { notes, routine = [], left = [], room = [] }: Judgement): void {
+  judged(label: string, { notes, routine = [], left = [], room = [], dependents = [] }: Judgement): void {
+    for (const line of dependents) {
+      this.detail(label, `dependent: ${line}`);
+      this.#dependents.add(line);
+    }
     if (room.length > 0) this.#room = room;
     for (const note of notes) {
       this.detail(label, `note: ${note}`);
@@ -143,6 +148,7 @@ export class RunPages {
       notes: [...leftUndone({ change, before, parts }), ...this.#notes],
       left: [...this.#left],
       room: this.#room,
+      dependents: [...this.#dependents],
       secondsOf: await usualSeconds(this.#archive),
     };
     const planFile = process.env[planVariable];
@@ -213,6 +219,7 @@ export class RunPages {
       reports: this.#reports,
       leftBehind: this.#leftBehind,
       never: neverAgain({ world, change }),
+      dependents: [...this.#dependents],
     });
     await this.log.page(page);
   }

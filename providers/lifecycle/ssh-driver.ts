@@ -9,13 +9,14 @@ import { stepActions } from "../chain.ts";
 import type { StepAction } from "../change/apply-context.ts";
 import type { Steps } from "../change/step.ts";
 import type { LocalFacts } from "../change/world.ts";
+import { probeEgress, probeStorage } from "../dependents/look.ts";
 import { surveyThrough } from "../etcd-membership/look.ts";
 import { orLaterSnapshot } from "../etcd-snapshot/look.ts";
 import { orLaterBackup } from "../master-backup/apply.ts";
 import { lookAtCredentials } from "../master-return/look-credentials.ts";
 import { probeKeptTexts } from "../master-return/look.ts";
 import { lookAtNewMachine } from "../master-return/new-machine/look.ts";
-import { askForBudgets, probeVolumes } from "../node-drain/look.ts";
+import { askForBudgets } from "../node-drain/look.ts";
 import { askForRoom } from "../node-drain/room/look.ts";
 import { roomProbe } from "../node-drain/room/probe.ts";
 import { clusterFacts } from "../openshift/cluster/facts.ts";
@@ -65,7 +66,8 @@ const probes: Probes = {
 
   cluster: (host, nodes, known) => runProbe(host, clusterProbe(nodes, nodeNames(nodes, known)), clusterFacts),
   budgets: askForBudgets,
-  volumes: probeVolumes,
+  storage: probeStorage,
+  egress: probeEgress,
   capacity: (host) => askForRoom(host, roomProbe()),
   members: (host, members) => surveyThrough(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,

@@ -11,8 +11,9 @@ import { waitSeconds } from "../remote/machine/clock.ts";
 import { escapeControls, lastLines } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 import { returnToService } from "./apply-return.ts";
+import { awaitEvictedPods } from "./apply-wait.ts";
 import type { BudgetFacts } from "./disruption-budgets.ts";
-import { firstFew, isEvictable, isFinished, namespacedName, podsLeftInWords } from "./drain-rehearsal.ts";
+import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "./drain-rehearsal.ts";
 import { deletionScript, evictScript } from "./drain-script.ts";
 import { askForBudgets } from "./look.ts";
 import { nodeStanding, nodeStandingInWords } from "./plan.ts";
@@ -63,6 +64,7 @@ export async function deleteFinishedPods(
 export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {
   const started = Date.now();
   try {
+    await awaitEvictedPods(context, step);
     const lost = await drainOrLoseAnswer(context, step);
     await waitForAnswer(context, `nothing left to move on ${step.node}`, endingSeconds, async () => {
       const left = await lookAtPodsLeft(context, step);
@@ -143,9 +145,9 @@ const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string
 
 async function lookAtPodsLeft(
   context: StepContext,
-  { host, node }: DrainStep,
+  { host, node, pinned }: DrainStep,
 ): Promise<{ pods: readonly PodFacts[]; budgets: BudgetFacts | Unknown }> {
-  const pods = ((await lookAtCluster(context, host, [node])).pods[node] ?? []).filter(isEvictable);
+  const pods = ((await lookAtCluster(context, host, [node])).pods[node] ?? []).filter((pod) => mustMove(pod, pinned));
   if (pods.length === 0) return { pods, budgets: { unknown: "no pod is left" } };
   return { pods, budgets: await askForBudgets(hostOfChange(context, host), [node], context.change) };
 }

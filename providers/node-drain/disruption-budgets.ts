@@ -219,7 +219,7 @@ function decodedField(text = ""): string {
 
 /** Does the budget select this pod? As in the eviction API, an unknown operator selects nothing. */
 export function selectsPod(
-  { namespace, selector }: Budget,
+  { namespace, selector }: Pick<Budget, "namespace" | "selector">,
   pod: { readonly namespace: string },
   labels: Labels,
 ): boolean {

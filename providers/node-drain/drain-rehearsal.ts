@@ -12,6 +12,10 @@ const hasEnded = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phas
 /** A pod that a drain has to move. */
 export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasEnded(pod);
 
+/** A host is not drained while it has such a pod. @param pinned controllers whose pods come back on the same Node */
+export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
+  isEvictable(pod) && !pinned.includes(controllerKey(pod));
+
 /** A pod that has ended, and that a drain deletes. */
 export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasEnded(pod);
 

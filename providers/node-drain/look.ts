@@ -1,8 +1,6 @@
-/** Asks a staying master for the disruption budgets, and for the volumes on leaving hosts. */
+/** Asks a staying master for the disruption budgets. */
 import type { LookAccess } from "../change/look-access.ts";
 import { type Change, isBeyondDraining, type World } from "../change/world.ts";
-import { mapValues } from "../collections.ts";
-import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { type KnownHosts, leavingAs, stayingAs } from "../openshift/host/change-hosts.ts";
 import { type Unknown, isReachable } from "../openshift/host/facts.ts";
 import { nodeNames } from "../openshift/host/identity.ts";
@@ -10,7 +8,6 @@ import type { RemoteHost } from "../remote/host/host.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type BudgetFacts, budgetFacts, budgetProbe, largestAnswer } from "./disruption-budgets.ts";
 import { isEvictable, isFinished } from "./drain-rehearsal.ts";
-import { type StoredVolume, volumeFacts, volumeProbe } from "./stored-volumes.ts";
 
 /** Never throws: what could not be asked is `unknown`, with the reason. */
 export async function askForBudgets(
@@ -51,41 +48,3 @@ export async function lookAtBudgets(session: LookAccess, world: World, change: C
   }
   return { budgets };
 }
-
-/** The part `volumes` of the world. */
-export async function lookAtVolumes(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
-  const { cluster } = world;
-  if (!isReachable(cluster)) return {};
-  const hosts = mapValues(leavingAs(change, "node"), (address, name) => {
-    const node = cluster.nodes.find((candidate) => candidate.name === name);
-    return node === undefined || isBeyondDraining(name, world, change)
-      ? undefined
-      : [address, node.address ?? address, ...namesOfNode(node)];
-  });
-  const [through] = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
-  if (Object.keys(hosts).length === 0 || through === undefined) return {};
-  return { volumes: await session.driver.probes.volumes(session.host(...through), hosts) };
-}
-
-export async function probeVolumes(
-  host: RemoteHost,
-  hosts: Readonly<Record<string, readonly string[]>>,
-): Promise<readonly StoredVolume[] | Unknown> {
-  try {
-    const { stdout } = await host.ask(volumeProbe([...new Set(Object.values(hosts).flat())]), {
-      what: "asking for the cluster's volumes",
-      deadline: 60,
-      limit: 2 * largestAnswer,
-      ok: "any",
-    });
-    return volumeFacts(stdout, hosts);
-  } catch (error) {
-    return { unknown: messageOf(error) };
-  }
-}
-
-/** What a local volume may call its host. */
-const namesOfNode = ({ name, called = name, marks }: ClusterNode): string[] => [
-  called,
-  ...(marks?.labels ?? []).flatMap((label) => /^kubernetes\.io\/hostname=(.+)/.exec(label)?.[1] ?? []),
-];

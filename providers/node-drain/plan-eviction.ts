@@ -5,8 +5,9 @@ import type { PodFacts } from "../openshift/cluster/facts.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { sh } from "../text/quote.ts";
+import { type ReadyPods, controllerInWords, pinnedControllers, podsToMove } from "./applications.ts";
 import type { BudgetFacts } from "./disruption-budgets.ts";
-import { budgetInWords, namespacedName, rehearseDrain } from "./drain-rehearsal.ts";
+import { budgetInWords, firstFew, namespacedName, rehearseDrain } from "./drain-rehearsal.ts";
 
 export function planDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {
   if (pods.length === 0) return [];
@@ -29,13 +30,14 @@ export function planDeletion(node: string, host: string, pods: readonly PodFacts
   ];
 }
 
-/** How one host is drained, and how that is shown. @param pods those that move */
+/** How one host is drained, and how that is shown. @param pods those that are evicted */
 export function evictionOf(
   node: string,
   pods: readonly PodFacts[],
+  awaits: readonly ReadyPods[],
   world: World,
   change: Change,
-): Omit<Steps["drain"], "back"> & Required<Pick<ShownStep, "title" | "commands">> {
+): Omit<Steps["drain"], "back"> & Required<Pick<ShownStep, "title" | "commands">> & Pick<ShownStep, "notes"> {
   const { timeout } = change.settings.drain;
   const risk = (name: string) => change.settings.acknowledge.includes(`${name}:${node}`);
   const flags = [
@@ -47,7 +49,12 @@ export function evictionOf(
     node,
     flags,
     timeout,
-    title: `drain ${node}: ${movingPodsInWords(pods)}`,
+    awaits,
+    pinned: pinnedControllers(node, world),
+    ...(awaits.length > 0 && {
+      notes: [`first waits until the moved pods of ${firstFew(awaits.map(controllerInWords))} are ready elsewhere`],
+    }),
+    title: `drain ${node}: ${movingPodsInWords(podsToMove(node, world))}`,
     commands: [
       ...budgetsInWords(node, pods, world.budgets),
       sh`oc adm drain ${nodeNameOf(node, change)} ${flags} --timeout=${timeout}s`,

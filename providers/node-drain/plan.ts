@@ -15,6 +15,7 @@ import { addressesOf } from "../openshift/host/roles.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
+import { type ReadyPods, planAwaitedPods, podsToMove } from "./applications.ts";
 import { finishedPodsInTheWay, isEvictable } from "./drain-rehearsal.ts";
 import { evictionOf, planDeletion } from "./plan-eviction.ts";
 import { planNodeDrains } from "./plan-nodes.ts";
@@ -41,6 +42,10 @@ declare module "../change/step.ts" {
       readonly flags: readonly string[];
       /** Seconds. */
       readonly timeout: number;
+      /** Earlier drains have evicted pods of these controllers: this one waits until they are ready again. */
+      readonly awaits: readonly ReadyPods[];
+      /** Controllers whose pods come back on this Node; the drain does not wait for them. @see pinnedControllers */
+      readonly pinned: readonly string[];
       /** What is put back when it is blocked; undefined: nothing. */
       readonly back: ReturningHosts | undefined;
     };
@@ -69,18 +74,27 @@ function planMasterDrains(world: World, change: Change): Step[] {
   const cluster = answeredCluster(world);
   const through = stayingMasters(change)[0] ?? "";
   const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
+  const awaited = planAwaitedPods(leaving, world, change);
   return leaving.flatMap((node, at): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
     const cordon = cordonSteps(facts, change);
     const pods = (cluster.pods[node] ?? []).filter(isEvictable);
-    if ((pods.length === 0 && facts.unschedulable) || isAcceptedGone(node, world, change)) return cordon;
+    const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
+    if (isDrained || isAcceptedGone(node, world, change)) return cordon;
     // hosts that are drained later are put back with it if this drain is blocked
     const others = leaving.slice(at).filter((name) => !isAcceptedGone(name, world, change));
     return [
       ...cordon,
       ...planDeletion(node, through, finishedPodsInTheWay(node, cluster.pods[node] ?? [], world.budgets)),
-      planDrainStep(world, change, { node, others, through, pods, cordons: cordon.length > 0 }),
+      planDrainStep(world, change, {
+        node,
+        others,
+        through,
+        pods,
+        awaits: awaited.get(node) ?? [],
+        cordons: cordon.length > 0,
+      }),
     ];
   });
 }
@@ -91,16 +105,17 @@ interface DrainContext {
   readonly others: readonly string[];
   readonly through: string;
   readonly pods: readonly PodFacts[];
+  readonly awaits: readonly ReadyPods[];
   readonly cordons: boolean;
 }
 
 function planDrainStep(
   world: World,
   change: Change,
-  { node, others, through, pods, cordons }: DrainContext,
+  { node, others, through, pods, awaits, cordons }: DrainContext,
 ): PlannedDrain {
   const { timeout, blocked } = change.settings.drain;
-  const { commands, ...eviction } = evictionOf(node, pods, world, change);
+  const { commands, ...eviction } = evictionOf(node, pods, awaits, world, change);
   const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => others.includes(name));
   const back = blocked === "leave" ? undefined : { hosts, uncordon: cordons, knownLines: world.knownLines ?? {} };
   return {
@@ -196,6 +211,12 @@ export function nodeStanding(world: World, change: Change, node: string): NodeSt
     unanswered,
     unschedulable: cluster.some((candidate) => candidate.name === node && candidate.unschedulable),
   };
+}
+
+/** The pool of a load balancer of the kind `command` cannot be read, and does not count. */
+export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
+  const { unschedulable, out } = nodeStanding(world, change, name);
+  return unschedulable || out.some((balancer) => balancer in world.balancers);
 }
 
 function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {

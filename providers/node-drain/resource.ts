@@ -9,14 +9,14 @@ import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
-import { isReachable } from "../openshift/host/facts.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { hostsInBrief, type PartBrief } from "../pages/outline.ts";
 import { firstOfList } from "../text/quote.ts";
 import { cordonNode } from "./apply-cordon.ts";
-import { drainLeavingNode, scaleWorkload } from "./apply-nodes.ts";
+import { scaleWorkload } from "./apply-nodes.ts";
 import { deleteFinishedPods, drainNode } from "./apply.ts";
-import { isEvictable, namespacedName } from "./drain-rehearsal.ts";
+import { mustMove, namespacedName } from "./drain-rehearsal.ts";
 import { planDrain } from "./plan.ts";
 
 export const nodeDrain = {
@@ -24,15 +24,14 @@ export const nodeDrain = {
   name: "drain",
   list: "masters",
   retiresNodes: "while the Node is there",
-  asks: ["budgets"],
-  asksForNodes: ["room"],
+  asks: ["budgets", "room"],
   plan: planDrain,
   brief: drainInBrief,
   actions: {
     cordon: { apply: cordonNode, changes: "cluster" },
     "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
     drain: { apply: drainNode, changes: "cluster" },
-    "drain-node": { apply: drainLeavingNode },
+    "drain-node": { apply: drainNode },
     scale: { apply: scaleWorkload },
   },
 } satisfies ResourceKind;
@@ -47,7 +46,11 @@ function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change
   const nodes = [
     ...new Set(steps.flatMap((step) => ("node" in step && typeof step.node === "string" ? [step.node] : []))),
   ];
-  const pods = isReachable(cluster) ? nodes.flatMap((node) => (cluster.pods[node] ?? []).filter(isEvictable)) : [];
+  const pods = steps.flatMap((step) =>
+    step.do === "drain" || step.do === "drain-node"
+      ? (ifReachable(cluster)?.pods[step.node] ?? []).filter((pod) => mustMove(pod, step.pinned))
+      : [],
+  );
   const count = pods.length === 0 ? "no pod moves" : countedNoun(pods.length, "pod moves", "pods move");
   const waves = groupBy(
     steps.flatMap(({ wave }) => wave ?? []),

@@ -121,7 +121,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
     })),
     accepted: [...accepted],
     leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...plan.left]),
-    toKnow: safe([...(plan.room ?? []), ...plan.notes]),
+    toKnow: safe([...(plan.dependents ?? []), ...(plan.room ?? []), ...plan.notes]),
   };
 }
 

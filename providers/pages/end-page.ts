@@ -2,7 +2,7 @@
 import { sumOf } from "../collections.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
 import { formatDuration } from "../text/duration.ts";
-import { countedNoun, labelledItems } from "./layout.ts";
+import { countedNoun, firstItems, labelledItems } from "./layout.ts";
 
 export interface RunEnd {
   /** Names: who left by this run, who was adopted. */
@@ -29,6 +29,8 @@ export interface RunEnd {
   readonly leftBehind: Readonly<Record<string, string>>;
   /** What must not be done with a host that left. */
   readonly never: readonly string[];
+  /** @see Judgement.dependents */
+  readonly dependents?: readonly string[];
 }
 
 /** So many items of a kind are shown; the others are only counted. */
@@ -54,9 +56,13 @@ export function endPage(end: RunEnd): string {
     `  ${standing}`,
     ...labelledItems("not well", troubles),
     ...labelledItems("never", never),
+    ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, "the plan lists them")),
     ...labelledItems("backups", backups === undefined ? [] : [backups]),
-    ...labelledItems("left behind", firstItems(behind, "the next `pulumi up` does them all")),
-    ...labelledItems("left to you", [...firstItems(named, `\`${reportCommand}\``), ...credentialsIn(reports)]),
+    ...labelledItems("left behind", firstItems(behind, mostShown, "the next `pulumi up` does them all")),
+    ...labelledItems("left to you", [
+      ...firstItems(named, mostShown, `\`${reportCommand}\``),
+      ...credentialsIn(reports),
+    ]),
   ].join("\n");
 }
 
@@ -76,8 +82,3 @@ function credentialsIn(reports: readonly RetirementRecord[]): string[] {
     : `${countedNoun(count, "credential")} ${where} that still open the cluster`;
   return [`destroy ${what}: \`${reportCommand}\` has the commands`];
 }
-
-const firstItems = (items: readonly string[], rest: string): string[] =>
-  items.length <= mostShown
-    ? [...items]
-    : [...items.slice(0, mostShown), `and ${items.length - mostShown} more: ${rest}`];

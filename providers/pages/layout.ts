@@ -66,3 +66,7 @@ export const dashedItems = (items: readonly string[], indent: number): string[] 
   items.flatMap((item) =>
     wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
   );
+
+/** The first items, and one that counts the others. @param rest where the others are found */
+export const firstItems = (items: readonly string[], most: number, rest: string): string[] =>
+  items.length <= most ? [...items] : [...items.slice(0, most), `and ${items.length - most} more: ${rest}`];

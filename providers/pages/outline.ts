@@ -57,6 +57,8 @@ export interface Plan {
   readonly left: readonly string[];
   /** @see Judgement.room */
   readonly room?: readonly string[];
+  /** @see Judgement.dependents */
+  readonly dependents?: readonly string[];
   /** How long a step may take. */
   readonly secondsOf: (step: Step) => number;
 }

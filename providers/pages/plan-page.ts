@@ -1,7 +1,7 @@
 /** The whole change on one screen: what a preview shows last, right above the engine's question. */
 import { hasOperation } from "../openshift/host/change-hosts.ts";
 import { formatDuration } from "../text/duration.ts";
-import { pageColumns, firstLines, labelledItems, wrapText } from "./layout.ts";
+import { pageColumns, firstItems, firstLines, labelledItems, wrapText } from "./layout.ts";
 import { type Plan, neverAgain, outlineOf } from "./outline.ts";
 
 const numberWidth = 4;
@@ -36,7 +36,11 @@ export function planPage(plan: Plan, footer?: string): string {
     ...labelledItems("left to you", left, most),
     ...labelledItems("to know", notes, most),
   ];
-  const vital = [...labelledItems("never", neverAgain(plan)), ...labelledItems("room", plan.room ?? [], 4)];
+  const vital = [
+    ...labelledItems("never", neverAgain(plan)),
+    ...labelledItems("dependents", firstItems(plan.dependents ?? [], 2, "--diff"), 3),
+    ...labelledItems("room", plan.room ?? [], 4),
+  ];
   const head = [
     ...hanging(title),
     ...warnings.flatMap((warning) => ["", ...hanging(`Warning: ${warning}`)]),

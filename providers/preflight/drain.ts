@@ -1,7 +1,8 @@
-/** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet, storage. */
+/** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet. */
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import { type Change, isAcceptedGone, isBeyondDraining, type World } from "../change/world.ts";
+import { podsToMove } from "../node-drain/applications.ts";
 import {
   budgetInWords,
   firstFew,
@@ -12,12 +13,10 @@ import {
   rehearseDrain,
 } from "../node-drain/drain-rehearsal.ts";
 import { nodesToDrain } from "../node-drain/plan-nodes.ts";
-import { nodeStanding, nodeStandingInWords } from "../node-drain/plan.ts";
-import { type StoredVolume, isStoragePod } from "../node-drain/stored-volumes.ts";
+import { isCordonedOrOutOfPool, nodeStanding, nodeStandingInWords } from "../node-drain/plan.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import { leavesAs, leavingAs, leavingHostNames } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
-import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../text/refusal.ts";
 
@@ -79,7 +78,7 @@ function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged:
 /** Rehearses the drain. A budget's refusal may pass, once its pods have become ready. */
 function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): Judgement {
   const facts = world.budgets ?? { unknown: "they were not asked" };
-  const note = `${name}: the drain ${drainInWords(pods)}`;
+  const note = `${name}: the drain ${drainInWords(pods, podsToMove(name, world))}`;
   const after = leftByEarlierRun(name, world, change);
   const refusals: Refusal[] = [];
   const passing: Refusal[] = [];
@@ -123,9 +122,8 @@ function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, c
 }
 
 /** `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; it leaves …`. */
-function drainInWords(pods: readonly PodFacts[]): string {
+function drainInWords(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
   const named = (some: readonly PodFacts[]) => (some.length === 0 ? "" : ` (${firstFew(some.map(namespacedName))})`);
-  const moving = pods.filter(isEvictable);
   const ended = pods.filter(isFinished);
   const deletes =
     ended.length === 0 ? "" : ` and deletes ${ended.length} that ended${named(ended)}, with logs and local data`;
@@ -148,12 +146,10 @@ function budgetRemedy({ healthy, expected }: { healthy: number; expected: number
 }
 
 /** What an earlier run has left behind, if it has. */
-function leftByEarlierRun(name: string, world: World, change: Change): string {
-  const standing = nodeStanding(world, change, name);
-  // the pool of a load balancer of the kind `command` cannot be read
-  const isTouched = standing.unschedulable || standing.out.some((balancer) => balancer in world.balancers);
-  return isTouched ? `. Until then ${name} stays as it is: ${nodeStandingInWords(standing)}` : "";
-}
+const leftByEarlierRun = (name: string, world: World, change: Change): string =>
+  isCordonedOrOutOfPool(name, world, change)
+    ? `. Until then ${name} stays as it is: ${nodeStandingInWords(nodeStanding(world, change, name))}`
+    : "";
 
 /** Only a running node service ends static pods and reports evictions: without it the run would stop half-way. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
@@ -170,40 +166,3 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
     );
   }),
 });
-
-/**
- * A leaving host takes its replicas of the cluster's storage along, unnoticed by a drain. Judged while its Node exists.
- */
-export const checkStoredVolumes: PreflightCheck = (world, change) => {
-  const { cluster, volumes = [] } = world;
-  if (!isReachable(cluster)) return {};
-  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): Partial<Judgement>[] => {
-    if (!cluster.nodes.some((node) => node.name === name) || isBeyondDraining(name, world, change)) return [];
-    const servers = (cluster.pods[name] ?? []).filter(isStoragePod);
-    if ("unknown" in volumes) {
-      const text = `which volumes lie on ${name} could not be asked (${volumes.unknown}); make \`oc get persistentvolumes\` work first`;
-      return [{ passing: [new Refusal("volumes-unanswered", text, { about: name })] }];
-    }
-    const here = volumes.filter(({ host }) => host === name);
-    if (servers.length === 0 && here.length === 0) return [];
-    const risk = `lost-replicas:${name}`;
-    const [copies, replicas] = [here.filter(({ only }) => only), here.filter(({ only }) => !only)];
-    const stored = [
-      ...(servers.length > 0 ? [`it runs storage that no drain moves (${firstFew(servers.map(namespacedName))})`] : []),
-      ...volumesInWords("the only copy of", copies),
-      ...volumesInWords("perhaps a replica of", replicas),
-    ].join(", ");
-    if (change.settings.acknowledge.includes(risk))
-      return [{ notes: [`${name} takes its share of the cluster's storage with it: ${stored}`] }];
-    const text = `${name} stores data of the cluster: ${stored}. Move that away first (gluster: \`heketi-cli node disable\`, then \`node remove\`), or acknowledge \`${risk}\``;
-    return [{ refusals: [new Refusal("replicas-stored", text, { about: name, risks: [risk] })] }];
-  });
-  return joinJudgements(judgements);
-};
-
-const volumesInWords = (what: string, volumes: readonly StoredVolume[]): string[] =>
-  volumes.length === 0
-    ? []
-    : [
-        `it has ${what} ${volumes.length === 1 ? "the volume" : `${volumes.length} volumes:`} ${firstFew(volumes.map(({ name, claim }) => escapeControls(claim === "" ? name : `${name} (${claim})`)))}`,
-      ];

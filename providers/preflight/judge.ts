@@ -13,7 +13,8 @@ import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
-import { checkDrains, checkNodeServices, checkStoredVolumes } from "./drain.ts";
+import { checkDependents } from "./dependents.ts";
+import { checkDrains, checkNodeServices } from "./drain.ts";
 import { checkJoins, checkMembersDown } from "./etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "./etcd/members.ts";
 import { checkQuorum } from "./etcd/quorum.ts";
@@ -50,7 +51,6 @@ const checksOfNodesToo = new Set([
   checkPoolsOfNodes,
   checkDrains,
   checkRoom,
-  checkStoredVolumes,
   checkInventory,
   checkUndeclaredNodes,
   checkLeftovers,
@@ -60,6 +60,7 @@ const checksOfNodesToo = new Set([
  * @param before the masters of the last `up`; undefined when the cluster is adopted
  * @param known the hosts' identities at that time
  * @param acknowledged the risks that were acknowledged at that time
+ * @param resumed the hosts whose retirement was unfinished at that time
  */
 export function judgeChange(
   world: World,
@@ -67,6 +68,7 @@ export function judgeChange(
   before: HostAddresses | undefined,
   known: RememberedHosts = {},
   acknowledged: readonly string[] = [],
+  resumed: readonly string[] = [],
 ): Judgement {
   const cause = refuseCommonSilence(world, change);
   if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
@@ -106,7 +108,6 @@ export function judgeChange(
     checkRoutersElsewhere,
     checkDrains,
     checkRoom,
-    checkStoredVolumes,
     checkAuthorities,
     checkInventory,
     checkNodes,
@@ -126,6 +127,7 @@ export function judgeChange(
   const results = checks.map((check) =>
     runCheck(check.name, () => check(world, checksOfNodesToo.has(check) ? withLeavingNodes(change) : change, before)),
   );
+  results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
   const all = joinJudgements(results);
   const [refusals, passing] = [withoutDoubles(all.refusals), withoutDoubles(all.passing)];

@@ -3,7 +3,7 @@
  * create/update touch nothing on the hosts. It never repairs.
  */
 import { filterKeys } from "../collections.ts";
-import { fieldOf, linesIn, withField } from "../ledger/ledger.ts";
+import { fieldOf, isUnfinished, linesIn, listOperations, withField } from "../ledger/ledger.ts";
 import { textListIn } from "../change/inputs.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
@@ -31,7 +31,7 @@ export const preflight = {
   list: "masters",
   retiresNodes: "until done",
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
-  asks: ["budgets", "volumes", "room", "leftovers", "survey", "ansible", "git", "forReturn"],
+  asks: ["budgets", "room", "storage", "egress", "leftovers", "survey", "ansible", "git", "forReturn"],
   plan: () => [],
   decide: async (session, olds, stored, removals) => {
     const isFirstRun = !("masters" in olds);
@@ -43,7 +43,10 @@ export const preflight = {
     const first =
       again.length > 0 ? again : [...refuseOtherReturn(world, change), ...refuseEmptyMachines(world, change, before)];
     if (first.length > 0) return { refusals: first, passing: [], notes: [] };
-    const judged = judgeChange(world, change, before, fieldOf(ledger, "identity"), acknowledged);
+    const resumed = listOperations(stored).flatMap(({ name, operation }) =>
+      operation.direction === "out" && isUnfinished(operation) ? [name] : [],
+    );
+    const judged = judgeChange(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
     const isRefused = judged.refusals.length + judged.passing.length > 0;
     return isRefused ? { ...judged, refusals: [...unclear, ...judged.refusals] } : judged;
   },

@@ -1,16 +1,18 @@
-/** Is there room for the pods that move? Told for masters and nodes; only the last router or registry is refused. */
+/** Is there room for the pods that move? Reported for masters and nodes; `dependents.ts` refuses what must not stay Pending. */
 import type { PreflightCheck } from "../change/judgement.ts";
 import { leavingNodeNames } from "../change/nodes.ts";
 import { groupBy, sumOf } from "../collections.ts";
+import { findDegradedApplications } from "../node-drain/applications.ts";
 import { namespacedName } from "../node-drain/drain-rehearsal.ts";
 import type { Amounts } from "../node-drain/room/facts.ts";
 import { cpuInWords, memoryInWords, type UnplacedPod } from "../node-drain/room/placement.ts";
-import { rehearseRoom, type RoomRehearsal, workloadKey } from "../node-drain/room/rehearsal.ts";
+import { rehearseRoom, type RoomRehearsal } from "../node-drain/room/rehearsal.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-export const checkRoom: PreflightCheck = ({ room: facts }, change) => {
+export const checkRoom: PreflightCheck = (world, change) => {
+  const { room: facts } = world;
   if (facts === undefined) return {};
   if ("unknown" in facts) {
     const text = `whether there is room for the pods that move could not be asked (${facts.unknown})`;
@@ -19,14 +21,12 @@ export const checkRoom: PreflightCheck = ({ room: facts }, change) => {
   }
   const room = rehearseRoom(facts, change);
   if (room.moving.length === 0) return {};
-  const refusals = room.scalings.flatMap(({ workload, to, why }) => {
-    const risk = `no-host-left:${workload.name}`;
-    if (to > 0 || change.settings.acknowledge.includes(risk)) return [];
-    const text = `no pod of ${namespacedName(workload)} would run any more: ${escapeControls(why)}. Give it a host that stays, or acknowledge \`${risk}\``;
-    return new Refusal("no-host-left", text, { about: workloadKey(workload), risks: [risk] });
-  });
   const each = room.pending.map(({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`);
-  return { refusals, room: [roomInWords(room), ...pendingInWords(room.pending)], notes: each, routine: each };
+  const degraded = findDegradedApplications(room.moving, world).map(
+    ({ down, evicted }) =>
+      `${namespacedName(down)} is not ready, and this change evicts ${namespacedName(evicted)} of the same application`,
+  );
+  return { room: [roomInWords(room), ...pendingInWords(room.pending)], notes: [...degraded, ...each], routine: each };
 };
 
 function roomInWords({ moving, free, memoryShare, pending }: RoomRehearsal): string {

@@ -134,8 +134,6 @@ const codesBySection = {
     "jobs-repeated",
     "budgets-unanswered",
     "labels-unseen",
-    "replicas-stored",
-    "volumes-unanswered",
     "node-service-stopped",
     "bare-pods",
     "local-data",
@@ -148,7 +146,14 @@ const codesBySection = {
     "node-runs-etcd",
     "pool-unserved",
     "room-unanswered",
+  ],
+  Dependents: [
+    "replicas-stored",
+    "volumes-unanswered",
+    "egress-lost",
+    "egress-unanswered",
     "no-host-left",
+    "pod-pinned",
   ],
   "Certificate authorities": [
     "authority-lost",

@@ -2,7 +2,7 @@
 import { memberOfHost } from "../../providers/change/members.ts";
 import { isLeavingNode } from "../../providers/change/nodes.ts";
 import type { Step } from "../../providers/change/step.ts";
-import { namespacedName } from "../../providers/node-drain/drain-rehearsal.ts";
+import { controllerKey, namespacedName } from "../../providers/node-drain/drain-rehearsal.ts";
 import { infrastructureOf, workloadKey } from "../../providers/node-drain/room/rehearsal.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
 import { evictPods } from "../model/workloads.ts";
@@ -11,7 +11,7 @@ import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 function drain(scope: StepScope, step: Step<"drain" | "drain-node">): void {
   const node = scope.node(step);
   node.unschedulable = true;
-  const left = evictPods(scope.cluster, node.name);
+  const left = evictPods(scope.cluster, node.name).filter((pod) => !step.pinned.includes(controllerKey(pod)));
   if (left.length === 0) return;
   scope.cluster.tick(step.timeout);
   throw new Error(`draining ${step.node} is blocked; still there: ${left.map(namespacedName).join(", ")}`);

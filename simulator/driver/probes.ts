@@ -23,7 +23,14 @@ import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { linesNaming } from "../../providers/retirement-report/leftovers/words.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
-import { balancerFactsOf, clusterFactsOf, masterFactsOf, memberStatusOf, nodeFactsOf } from "../model/facts.ts";
+import {
+  balancerFactsOf,
+  clusterFactsOf,
+  egressFactsOf,
+  masterFactsOf,
+  memberStatusOf,
+  nodeFactsOf,
+} from "../model/facts.ts";
 import { type Machine, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
 import { nodeLabels, podsOn } from "../model/workloads.ts";
@@ -133,15 +140,20 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
     const read = () => ({ budgets: [...cluster.budgets], pods: new Map(nodes.map((name) => [name, labelled(name)])) });
     return orUnknown(throughApi(cluster, host, read));
   },
-  volumes: (host, hosts) => {
-    const read = () =>
-      Object.entries(hosts).flatMap(([name, addresses]) =>
-        cluster.volumes
-          .filter(({ address }) => addresses.includes(address))
-          .map((volume) => ({ name: volume.name, claim: volume.claim, host: name, only: true })),
-      );
-    return orUnknown(throughApi(cluster, host, read));
+  storage: (host) => {
+    const resolved = new Map([
+      ...cluster.machines.map(({ name, address }) => [name, [address]] as const),
+      ...cluster.aliases,
+    ]);
+    return orUnknown(
+      throughApi(cluster, host, () => ({
+        volumes: [...cluster.volumes],
+        endpoints: cluster.glusterEndpoints,
+        resolved,
+      })),
+    );
   },
+  egress: (host) => orUnknown(throughApi(cluster, host, () => egressFactsOf(cluster))),
   capacity: (host) => {
     const nodes = cluster.nodes.map((node) => ({
       name: node.name,
@@ -150,7 +162,13 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
       offers: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
       takesPods: !node.unschedulable && cluster.isReady(node),
     }));
-    return orUnknown(throughApi(cluster, host, () => ({ nodes, pods: [...cluster.pods] })));
+    const read = () => ({
+      nodes,
+      pods: [...cluster.pods],
+      volumes: [...cluster.volumes],
+      services: [...cluster.services],
+    });
+    return orUnknown(throughApi(cluster, host, read));
   },
   members: (host, addresses) => {
     const members = mapValues(addresses, (member) => surveyMember(cluster, member));

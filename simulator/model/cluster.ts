@@ -1,8 +1,11 @@
 /** The state of a simulated site, and what follows from it: quorum, readiness, and which processes run. */
 import { createHash } from "node:crypto";
 import type { BackupCopy } from "../../providers/archive/retention.ts";
+import type { EgressProject } from "../../providers/dependents/egress-facts.ts";
+import type { ServerAddresses } from "../../providers/dependents/storage-facts.ts";
 import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
-import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import type { RoomPod, ServiceSelector } from "../../providers/node-drain/room/facts.ts";
+import type { PersistentVolume } from "../../providers/node-drain/room/volumes.ts";
 import type { ListedMember } from "../../providers/openshift/etcd/answers.ts";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import type { StepBegins } from "../../providers/remote/record/entries.ts";
@@ -24,7 +27,7 @@ import {
 } from "./machine.ts";
 import { parseGroups } from "./parsed.ts";
 import { emptyInventory, etcdEndpointsIn } from "./texts.ts";
-import { type Node, schedulePods } from "./workloads.ts";
+import { type Node, canMove, schedulePods } from "./workloads.ts";
 
 export interface Archive extends BackupCopy {
   readonly takenAt: string;
@@ -38,13 +41,6 @@ export interface InventoryState {
   keptCopies: KeptCopy[];
   /** Its committed text, if it is in git. */
   committed?: string;
-}
-
-/** A volume with its only copy on one host. */
-export interface Volume {
-  readonly name: string;
-  readonly claim: string;
-  readonly address: string;
 }
 
 export interface JournalEntry {
@@ -70,7 +66,14 @@ export class Cluster {
   nodes: Node[] = [];
   pods: RoomPod[] = [];
   budgets: Budget[] = [];
-  volumes: Volume[] = [];
+  volumes: PersistentVolume[] = [];
+  /** The addresses of GlusterFS servers, by the `namespace/name` of their Endpoints. */
+  glusterEndpoints: ServerAddresses["endpoints"] = new Map();
+  /** The addresses of names that only DNS knows. */
+  aliases: ServerAddresses["resolved"] = new Map();
+  services: ServiceSelector[] = [];
+  /** The projects that have egress IPs. */
+  projects: EgressProject[] = [];
   inventory: InventoryState = { text: emptyInventory, keptCopies: [] };
   /** The backups on the machine that runs pulumi, the newest first. */
   archives: Archive[] = [];
@@ -246,7 +249,7 @@ export class Cluster {
   /** Its pods are rescheduled. A running kubelet does not register again until it is restarted. */
   deleteNode(name: string): void {
     this.nodes = this.nodes.filter((node) => node.name !== name);
-    this.pods = this.pods.map((pod) => (pod.node === name ? { ...pod, node: "" } : pod));
+    this.pods = this.pods.flatMap((pod) => (pod.node !== name ? [pod] : canMove(pod) ? [{ ...pod, node: "" }] : []));
     this.settle();
   }
 

@@ -1,4 +1,5 @@
 /** What a simulated machine, and the cluster's API, report about themselves. */
+import type { EgressFacts } from "../../providers/dependents/egress-facts.ts";
 import { mapValues } from "../../providers/collections.ts";
 import type { ClusterFacts, PodFacts } from "../../providers/openshift/cluster/facts.ts";
 import type { EndpointStatus } from "../../providers/openshift/etcd/answers.ts";
@@ -182,4 +183,15 @@ export const clusterFactsOf = (cluster: Cluster, nodes: Readonly<Record<string, 
   controllers: { "openshift-master-controllers": cluster.leaseHolder },
   pods: mapValues(nodes, (node) => podFactsOn(cluster, node)),
   unknown: [],
+});
+
+export const egressFactsOf = ({ nodes, projects }: Cluster): EgressFacts => ({
+  subnets: nodes.map(({ name, address, egress }) => ({
+    name,
+    hostIP: address,
+    egressIPs: [],
+    egressCIDRs: [],
+    ...egress,
+  })),
+  projects: [...projects],
 });

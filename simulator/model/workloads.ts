@@ -1,6 +1,9 @@
 /** Pods, PodDisruptionBudgets and a small scheduler. */
 import { type Budget, type Labels, selectsPod } from "../../providers/node-drain/disruption-budgets.ts";
+import type { HostEgress } from "../../providers/dependents/egress-facts.ts";
+import { staysOnNode } from "../../providers/node-drain/drain-rehearsal.ts";
 import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import { type PersistentVolume, noVolumes } from "../../providers/node-drain/room/volumes.ts";
 import type { NodeMarks } from "../../providers/openshift/cluster/node-marks.ts";
 import { shortName } from "./texts.ts";
 
@@ -13,6 +16,8 @@ export interface Node {
   unschedulable: boolean;
   marks: NodeMarks;
   returned?: string;
+  /** Of its HostSubnet, which is deleted with the Node. */
+  egress?: HostEgress;
   /** Overrides what its kubelet would report. */
   ready?: boolean;
 }
@@ -49,6 +54,9 @@ export const appPod = (app: string, node: string, more: Partial<RoomPod> = {}): 
   near: [],
   apart: [],
   tolerations: [],
+  created: 0,
+  volumes: noVolumes,
+  pinned: false,
   ...more,
 });
 
@@ -82,6 +90,16 @@ export const appBudget = (app: string, allowed: number): Budget => ({
   selector: { labels: labelsFrom([`app=${app}`]), requirements: [] },
 });
 
+export const nfsVolume = (name: string, server: string): PersistentVolume => ({
+  name,
+  claim: "demo/data",
+  onHost: undefined,
+  affinity: [],
+  hints: [],
+  servers: [{ protocol: "NFS", host: server }],
+  glusterEndpoints: [],
+});
+
 export const podsOn = (cluster: Workloads, node: string): RoomPod[] => cluster.pods.filter((pod) => pod.node === node);
 
 /** Puts each pending pod on the first Node that matches its selector and has its host ports free. */
@@ -98,12 +116,15 @@ export function schedulePods(cluster: Workloads): void {
   }
 }
 
+/** A pod of a DaemonSet is not evicted, and a pinned one comes back at once. */
+export const canMove = (pod: RoomPod): boolean => !staysOnNode(pod) && !pod.pinned;
+
 /** Evicts what the PDBs allow. @returns the pods that are left */
 export function evictPods(cluster: Workloads, node: string): RoomPod[] {
   const isProtected = (pod: RoomPod): boolean =>
     cluster.budgets.some((budget) => budget.allowed === 0 && selectsPod(budget, pod, pod.labels));
   cluster.pods = cluster.pods.map((pod) =>
-    pod.node === node && !isProtected(pod) ? { ...pod, node: "", ready: false } : pod,
+    pod.node === node && canMove(pod) && !isProtected(pod) ? { ...pod, node: "", ready: false } : pod,
   );
-  return podsOn(cluster, node);
+  return podsOn(cluster, node).filter((pod) => !staysOnNode(pod));
 }

@@ -3,6 +3,7 @@ import type { World } from "../../providers/change/world.ts";
 import { mapValues } from "../../providers/collections.ts";
 import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
 import type { RoomNode, RoomPod } from "../../providers/node-drain/room/facts.ts";
+import { noVolumes } from "../../providers/node-drain/room/volumes.ts";
 import type { HostAddresses } from "../../providers/openshift/host/facts.ts";
 import { masterFacts, nodeFacts } from "../../providers/openshift/master/facts.ts";
 import {
@@ -54,6 +55,9 @@ export const roomPod = (application: string, node: string, more: Partial<RoomPod
   near: [],
   apart: [],
   tolerations: [],
+  created: 0,
+  volumes: noVolumes,
+  pinned: false,
   ...more,
 });
 
@@ -90,7 +94,7 @@ export function withWorkloads(world: World, pods: readonly RoomPod[], budgets: r
       pods: mapValues(on, (some) => some.map((pod) => ({ ...pod, uid: pod.name, localData: false, phase: "Running" }))),
     }),
     budgets: { budgets, pods: new Map(Object.entries(mapValues(on, labelled))) },
-    room: { nodes: names.map((name) => roomNode(name)), pods },
+    room: { nodes: names.map((name) => roomNode(name)), pods, volumes: [], services: [] },
   };
 }
 

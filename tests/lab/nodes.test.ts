@@ -1,7 +1,8 @@
-/** Of a dozen nodes three leave in one change, beside clients of an application: one has a router, one is blocked. */
+/** Three of a dozen nodes leave beside an application's clients: one has a router, one serves a volume, one is blocked. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
+import { askLabApi } from "../../lab/cluster-api.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
 import { stackFiles } from "../../lab/stack.ts";
@@ -34,7 +35,27 @@ async function assertRetired(names: readonly string[], staying: number): Promise
   assert.equal((await labNodeNames()).length, threeMasters.length + staying);
 }
 
-test("the preview says what moves, that there is room, and what is blocked", async () => {
+/** node-0 becomes the NFS server of a volume. `up` is refused, and the line that it offers is pasted. */
+async function acceptLossOfVolume(): Promise<void> {
+  await askLabApi("POST", "/api/v1/persistentvolumes", {
+    metadata: { name: "registry-volume" },
+    spec: {
+      capacity: { storage: "1Gi" },
+      accessModes: ["ReadWriteMany"],
+      nfs: { server: qualifiedName("node-0"), path: "/exports/registry" },
+    },
+  });
+  const refused = await stack.upInBrief();
+  assert.notEqual(refused.code, 0);
+  assert.match(onOneLine(refused), /nothing was touched: node-0\.example\.com serves the NFS volume registry-volume\./);
+  const [line = ""] = /openshift-masters:acknowledge: \[.*\]/.exec(refused.output) ?? [];
+  assert.match(line, /lost-replicas:node-0\.example\.com/);
+  stack.edit((text) =>
+    text.replace(/^ +openshift-masters:acknowledge:.*\n/m, "").replace("config:\n", `$&  ${line}\n`),
+  );
+}
+
+test("a node that serves a volume is refused; then the preview says what moves and what is blocked", async () => {
   ({ stack, simulator } = await resetLabWithNodes("nodes"));
   // a line that comes after the first `up` is learnt by one that updates nothing of Preflight
   const whole = readFileSync(stack.config, "utf8");
@@ -48,6 +69,7 @@ test("the preview says what moves, that there is room, and what is blocked", asy
     ),
   );
   for (const name of leaving) stack.drop(name);
+  await acceptLossOfVolume();
   const ran = await stack.previewInBrief();
   assertSucceeded(ran);
   const page = onOneLine(ran);
@@ -56,6 +78,7 @@ test("the preview says what moves, that there is room, and what is blocked", asy
     page,
     /1 balancers lb-0, lb-1: infra-1 out of router-http,.* 2 drain 3 pods move: infra-1, node-0, then.* 3 scale default\/router 2 → 1/,
   );
+  assert.match(page, /dependents node-0\.example\.com serves the NFS volume registry-volume/);
   assert.match(page, /room 3 pods ask for 0\.\d+ CPU, \d+ MiB; .* none stays Pending/);
   assert.match(page, /the drain of node-1\.example\.com would be blocked: the budget shop\/shop/);
 });
@@ -84,6 +107,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
       ["inventory", "report"],
     );
     assert.match(ran.output, /3 nodes are retired: /);
+    assert.match(onOneLine(ran), /dependents node-0\.example\.com serves the NFS volume registry-volume/);
     assert.doesNotMatch(ran.output, /not well/);
   });
   console.log(

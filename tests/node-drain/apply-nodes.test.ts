@@ -132,7 +132,7 @@ describe("the drains of several nodes", () => {
   it("leave an application its last pod while the one that moved is not ready", async () => {
     played.rows = () => ["demo&owner=ReplicationController+web&is=Ready+True+", "demo&owner=ReplicationController+web"];
     const message = await failureInNoTime(() => played.retire(["node-1", "node-2"]));
-    assert.match(message, /not drained: node-2\.\n.*demo\/web has 1 of 2 ready/);
+    assert.match(message, /not drained: node-2\.\n.*\n.*demo\/web has 1 of 2 ready/);
     assert.deepEqual(drainsTold(), ["draining node-1", "drained node-1"]);
   });
 });

@@ -14,13 +14,18 @@ import { changeWithout, healthyWorld, master, probed } from "../change/world.ts"
 
 const gibibyte = 2 ** 30;
 
+const noObjects = { volumes: [], services: [] };
+
 const nodesLeaving = (...names: string[]): Change =>
   withLeavingNodes(
     withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
   );
 
 function whyPending(pods: readonly RoomPod[], staying: readonly RoomNode[]): string[] {
-  const { pending } = rehearseRoom({ nodes: [roomNode("node-1"), ...staying], pods }, nodesLeaving("node-1"));
+  const { pending } = rehearseRoom(
+    { ...noObjects, nodes: [roomNode("node-1"), ...staying], pods },
+    nodesLeaving("node-1"),
+  );
   return pending.map(({ why }) => why);
 }
 
@@ -125,7 +130,10 @@ describe("a pod that would stay Pending", () => {
     const asks = { cpu: 0.035, memory: 2 ** 20 };
     const pods = nodes.flatMap(({ name }) => Array.from({ length: 100 }, (_, n) => roomPod(`app${n}`, name, { asks })));
     const before = process.cpuUsage();
-    const { pending } = rehearseRoom({ nodes, pods }, nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)));
+    const { pending } = rehearseRoom(
+      { ...noObjects, nodes, pods },
+      nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)),
+    );
     assert.equal(pending.length, 4000 - 160 * 14);
     assert.ok(process.cpuUsage(before).user < 5e6);
   });
@@ -155,7 +163,7 @@ describe("a pod that would stay Pending", () => {
     const pods = nodes.flatMap(({ name }, at) =>
       Array.from({ length: 50 }, (_, n) => replica(n === 0 ? "everywhere" : `app-${n}-${at % 4}`, name)),
     );
-    const facts = { nodes, pods };
+    const facts = { ...noObjects, nodes, pods };
     const rehearse = () => rehearseRoom(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
     const room = rehearse();
     assert.deepEqual(
@@ -171,7 +179,7 @@ describe("a pod that would stay Pending", () => {
 describe("routers and the registry", () => {
   const nodes = ["infra-0", "infra-1", "node-1"].map((name) => roomNode(name));
   const counts = (pods: readonly RoomPod[], leaving = "infra-1", all = nodes): string[] =>
-    rehearseRoom({ nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
+    rehearseRoom({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
       ({ workload, from, to }) => `${workloadKey(workload)} ${from} ${to}`,
     );
   const routers = [routerPod("infra-0"), routerPod("infra-1")];
@@ -196,11 +204,13 @@ describe("routers and the registry", () => {
     ]);
   });
 
-  it("of a master are told as Pending, and nothing is refused or scaled", () => {
+  it("of a master are told as Pending, and nothing is scaled", () => {
     const pods = [routerPod("infra-0"), routerPod(master(3))];
-    const world = { ...healthyWorld(4), room: { nodes: [roomNode("infra-0"), roomNode(master(3))], pods } };
-    const { refusals, room } = checkRoom(world, changeWithout(4, [3]), undefined);
-    assert.deepEqual(refusals, []);
+    const world = {
+      ...healthyWorld(4),
+      room: { ...noObjects, nodes: [roomNode("infra-0"), roomNode(master(3))], pods },
+    };
+    const { room } = checkRoom(world, changeWithout(4, [3]), undefined);
     assert.deepEqual(room, [
       "1 pod asks for 0.5 CPU, 1 GiB; 1 host has 3.5 CPU, 7 GiB free; memory asked for: 13 % → 25 %",
       `would stay Pending: default/router-1-${master(3)}, since its host ports (80/TCP, 443/TCP) are taken`,

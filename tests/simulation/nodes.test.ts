@@ -235,15 +235,10 @@ describe("a node that may not leave", () => {
       [node1],
       /answers another machine: it calls itself node-2/,
     ],
-    "has the only copy of a volume": [
-      ({ volumes }) => volumes.push({ name: "pv-1", claim: "demo/data", address: site.node(1).address }),
-      [node1],
-      /node-1\S* stores data of the cluster: it has the only copy of the volume pv-1 \(demo\/data\)/,
-    ],
     "has the last routers": [
       () => undefined,
       [infra0, infra1],
-      /no pod of default\/router would run any more.*no-host-left:router/,
+      /the router default\/router, of which no pod would run any more.*no-host-left:router/,
     ],
   };
   for (const [what, [change, leaves, says]] of Object.entries(cases))

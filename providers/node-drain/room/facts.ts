@@ -1,9 +1,19 @@
 /** Reads what `roomProbe` and `workloadProbe` print. */
 import { groupBy, sumOf } from "../../collections.ts";
 import type { PodFacts } from "../../openshift/cluster/facts.ts";
-import { partInBrief, type Unknown } from "../../openshift/host/facts.ts";
-import { answerPartsInOrder, partUtf8 } from "../../openshift/host/framed-answers.ts";
+import { fieldWords, readRows } from "../../openshift/cluster/rows.ts";
+import type { Unknown } from "../../openshift/host/facts.ts";
 import type { Labels, Requirement } from "../disruption-budgets.ts";
+import { controllerKey } from "../drain-rehearsal.ts";
+import {
+  type NodeTerms,
+  type PersistentVolume,
+  type PodVolumes,
+  parseNodeTerms,
+  parsePodVolumes,
+  parseRequirement,
+  parseVolumeRow,
+} from "./volumes.ts";
 
 /** Processors, and bytes. */
 export interface Amounts {
@@ -38,6 +48,8 @@ export interface RoomPod extends Pick<PodFacts, "namespace" | "name" | "owner" |
   /** Its DeploymentConfig; empty without one. */
   readonly config: string;
   readonly images: readonly string[];
+  /** Seconds since the epoch; 0: unknown. */
+  readonly created: number;
   readonly ending: boolean;
   readonly ready: boolean;
   /** The scheduler has found no host for it. */
@@ -46,96 +58,106 @@ export interface RoomPod extends Pick<PodFacts, "namespace" | "name" | "owner" |
   /** As `80/TCP`. */
   readonly hostPorts: readonly string[];
   readonly selector: Labels;
-  /** Its host must meet one of these terms, if there are any. */
-  readonly near: readonly (readonly Requirement[])[];
+  /** Its required node affinity. */
+  readonly near: NodeTerms;
   /** It shares no value of the label `by` with the pods of its namespace that meet `from`. */
   readonly apart: readonly { readonly by: string; readonly from: readonly Requirement[] }[];
   readonly tolerations: readonly Toleration[];
+  readonly volumes: PodVolumes;
+  /** Its controller's template has its Node as `nodeName`, so a new pod bypasses the scheduler and the cordon. */
+  readonly pinned: boolean;
 }
 
+export interface ServiceSelector {
+  readonly namespace: string;
+  readonly selector: Labels;
+}
+
+/** The answer of `workloadProbe` has pods only. */
 export interface RoomFacts {
-  /** Empty in the answer of `workloadProbe`. */
   readonly nodes: readonly RoomNode[];
   readonly pods: readonly RoomPod[];
+  readonly volumes: readonly PersistentVolume[];
+  readonly services: readonly ServiceSelector[];
 }
 
 export function roomFacts(stdout: string): RoomFacts | Unknown {
-  const parts = answerPartsInOrder(stdout).map(([name, part]) => ({ name, part, lines: partUtf8(part).split("\n") }));
-  if (!parts.some(({ name }) => name === "pods")) return { unknown: "no answer" };
-  for (const { name, part, lines } of parts) {
-    if (part.state !== 0) return { unknown: `${name}: ${partInBrief(part)}` };
-    if (!lines.includes("end")) return { unknown: `${name}: the answer was cut off` };
-  }
-  // what oc warns about comes in the same stream
-  const parseRows = <T>(wanted: string, parse: (row: URLSearchParams) => T): T[] =>
-    parts
-      .flatMap(({ name, lines }) => (name === wanted ? lines : []))
-      .filter((line) => line.startsWith("row&"))
-      .map((line) => parse(new URLSearchParams(line)));
-  return { nodes: parseRows("nodes", roomNodeOf), pods: parseRows("pods", roomPodOf) };
+  const rows = readRows(stdout, "pods");
+  if ("unknown" in rows) return rows;
+  const nodeByController = new Map(rows("controllers", parseControllerRow));
+  return {
+    nodes: rows("nodes", parseNodeRow),
+    pods: rows("pods", (row) => parsePodRow(row, nodeByController)),
+    volumes: rows("volumes", parseVolumeRow),
+    services: rows("services", (row) => ({ namespace: row.get("namespace") ?? "", selector: labelsOf(row, "select") })),
+  };
 }
 
-const wordsOf = (row: URLSearchParams, name: string): string[][] => row.getAll(name).map((text) => text.split(" "));
+const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName: string] => [
+  controllerKey({
+    namespace: row.get("namespace") ?? "",
+    owner: row.get("kind") ?? "",
+    controller: row.get("name") ?? "",
+  }),
+  row.get("node") ?? "",
+];
 
 const labelsOf = (row: URLSearchParams, name: string): Labels =>
-  new Map(wordsOf(row, name).map(([key = "", value = ""]) => [key, value]));
+  new Map(fieldWords(row, name).map(([key = "", value = ""]) => [key, value]));
 
 const hasCondition = (row: URLSearchParams, start: string): boolean =>
   row.getAll("is").some((condition) => condition.startsWith(start));
 
-const requirementOf = ([key = "", operator = "", ...values]: readonly string[]): Requirement => ({
-  key,
-  operator,
-  values,
-});
-
-function roomNodeOf(row: URLSearchParams): RoomNode {
-  const [cpu, memory, pods] = wordsOf(row, "offer")[0] ?? [];
+function parseNodeRow(row: URLSearchParams): RoomNode {
+  const [cpu, memory, pods] = fieldWords(row, "offer")[0] ?? [];
   return {
     name: row.get("name") ?? "",
     labels: labelsOf(row, "label"),
-    taints: wordsOf(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
+    taints: fieldWords(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
     offers: { cpu: quantityOf(cpu), memory: quantityOf(memory), pods: quantityOf(pods) },
     takesPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
   };
 }
 
-function roomPodOf(row: URLSearchParams): RoomPod {
-  const [owner = "", controller = ""] = wordsOf(row, "owner")[0] ?? [];
-  const terms = (name: string): [string[], ...string[][]][] => [...groupBy(wordsOf(row, name), ([n]) => n).values()];
+function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): RoomPod {
+  const [owner = "", controller = ""] = fieldWords(row, "owner")[0] ?? [];
+  const [namespace, node] = [row.get("namespace") ?? "", row.get("node") ?? ""];
   // init containers run one after the other, and before the others
   const asked = (at: number): number =>
     Math.max(
-      sumOf(wordsOf(row, "ask"), (words) => quantityOf(words[at])),
-      ...wordsOf(row, "first").map((words) => quantityOf(words[at])),
+      sumOf(fieldWords(row, "ask"), (words) => quantityOf(words[at])),
+      ...fieldWords(row, "first").map((words) => quantityOf(words[at])),
     );
   return {
-    namespace: row.get("namespace") ?? "",
+    namespace,
     name: row.get("name") ?? "",
     owner,
     controller,
     mirror: Boolean(row.get("mirror")),
-    node: row.get("node") ?? "",
+    node,
     labels: labelsOf(row, "label"),
     config: row.get("config") ?? "",
     images: row.getAll("image"),
+    created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
     ending: Boolean(row.get("ending")),
     ready: hasCondition(row, "Ready True "),
     unplaceable: hasCondition(row, "PodScheduled False Unschedulable"),
     asks: { cpu: asked(0), memory: asked(1) },
-    hostPorts: wordsOf(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
+    hostPorts: fieldWords(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
     selector: labelsOf(row, "select"),
-    near: terms("near").map((term) => term.map((words) => requirementOf(words.slice(1)))),
-    apart: terms("apart").map((term) => ({
+    near: parseNodeTerms(row),
+    apart: [...groupBy(fieldWords(row, "apart"), ([n]) => n).values()].map((term) => ({
       by: term[0][1] ?? "",
-      from: term.map((words) => requirementOf(words.slice(2))),
+      from: term.map((words) => parseRequirement(words.slice(2))),
     })),
-    tolerations: wordsOf(row, "tolerate").map(([key = "", operator, value = "", effect = ""]) => ({
+    tolerations: fieldWords(row, "tolerate").map(([key = "", operator, value = "", effect = ""]) => ({
       key,
       value,
       effect,
       anyValue: operator === "Exists",
     })),
+    volumes: parsePodVolumes(row),
+    pinned: node !== "" && nodeByController.get(controllerKey({ namespace, owner, controller })) === node,
   };
 }
 

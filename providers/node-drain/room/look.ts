@@ -8,24 +8,29 @@ import { ifReachable, isReachable, type Unknown } from "../../openshift/host/fac
 import { askHost, type RemoteHost } from "../../remote/host/host.ts";
 import { isEvictable } from "../drain-rehearsal.ts";
 import { roomFacts, type RoomFacts } from "./facts.ts";
-import { allPodsSeconds } from "./probe.ts";
+import { roomProbeSeconds } from "./probe.ts";
 
 /** Bytes of an answer that are taken, as base64: enough for 100,000 pods. */
 const largestRoomAnswer = 2 ** 27;
 
 /** Never throws: what could not be asked is `unknown`, with the reason. */
 export async function askForRoom(host: RemoteHost, script: string): Promise<RoomFacts | Unknown> {
-  const options = { what: "asking what pods want", deadline: allPodsSeconds + 30, limit: largestRoomAnswer };
+  const options = { what: "asking what pods want", deadline: roomProbeSeconds, limit: largestRoomAnswer };
   const facts = await askHost(host, script, options, roomFacts);
   return "unreachable" in facts ? { unknown: facts.unreachable } : facts;
+}
+
+/** The first remaining master that answers; the cluster is queried through it. */
+export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
+  const through = Object.entries(stayingAs(change, "master")).find(([name]) => isReachable(world.hosts[name]));
+  return through && session.host(...through);
 }
 
 /** Reads `world.room`, if a node that leaves has its Node, or a leaving master has a pod that moves. */
 export async function lookAtRoom(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
   const cluster = ifReachable(world.cluster);
-  const [through] = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
   const matters = ({ name }: ClusterNode): boolean =>
     isLeavingNode(name, change) || (cluster?.pods[name] ?? []).some(isEvictable);
-  if (through === undefined || cluster?.nodes.some(matters) !== true) return {};
-  return { room: await session.driver.probes.capacity(session.host(...through)) };
+  const through = cluster?.nodes.some(matters) === true ? firstAnsweringMaster(session, world, change) : undefined;
+  return through === undefined ? {} : { room: await session.driver.probes.capacity(through) };
 }

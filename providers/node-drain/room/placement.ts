@@ -1,9 +1,10 @@
 /** Where the pods of leaving hosts would go, by the scheduler's hard rules. */
 import { groupBy, sumOf } from "../../collections.ts";
-import { type Labels, meetsRequirement } from "../disruption-budgets.ts";
+import type { Labels } from "../disruption-budgets.ts";
 import { staysOnNode } from "../drain-rehearsal.ts";
 import { PlacedPods } from "./anti-affinity.ts";
 import type { Amounts, RoomFacts, RoomNode, RoomPod } from "./facts.ts";
+import { type NodeTerms, meetsNodeTerms } from "./volumes.ts";
 
 /** A pod for which no host is left. */
 export interface UnplacedPod {
@@ -38,7 +39,7 @@ const cpuRounding = 1e-6;
  * @param first pods that are placed before the others, also if they are waiting for a host already
  */
 export function placePods(
-  { nodes, pods: all }: RoomFacts,
+  { nodes, pods: all, volumes }: RoomFacts,
   leaving: ReadonlySet<string>,
   first: (pod: RoomPod) => boolean,
 ): Placement {
@@ -67,8 +68,10 @@ export function placePods(
   for (const node of nodes)
     if (!leaving.has(node.name)) for (const pod of byNode.get(node.name) ?? []) placed.add(pod, node);
   const inOrder = moving.toSorted((a, b) => Number(first(b)) - Number(first(a)) || b.asks.memory - a.asks.memory);
+  const affinityByClaim = new Map(volumes.map(({ claim, affinity }) => [claim, affinity]));
   const unplaced = inOrder.flatMap((pod): UnplacedPod[] => {
-    const host = hostFor(pod, hosts, placed);
+    const ofVolumes = pod.volumes.claims.map(({ name }) => affinityByClaim.get(name) ?? []);
+    const host = pod.pinned ? "its template ties it to its host by nodeName" : hostFor(pod, ofVolumes, hosts, placed);
     if (typeof host === "string") return [{ pod, why: host }];
     putOn(host, pod);
     placed.add(pod, host.node);
@@ -94,7 +97,12 @@ function putOn(host: FillingHost, { asks, hostPorts }: RoomPod): void {
 }
 
 /** The host with most memory free among those that fit; or else the rule that the last of them fail. */
-function hostFor(pod: RoomPod, hosts: readonly FillingHost[], placed: PlacedPods): FillingHost | string {
+function hostFor(
+  pod: RoomPod,
+  ofVolumes: readonly NodeTerms[],
+  hosts: readonly FillingHost[],
+  placed: PlacedPods,
+): FillingHost | string {
   const { cpu, memory } = pod.asks;
   const avoided = pod.apart.map((term) => ({ by: term.by, values: placed.takenDomains(pod.namespace, term) }));
   const isApart = ({ node }: FillingHost): boolean =>
@@ -104,6 +112,10 @@ function hostFor(pod: RoomPod, hosts: readonly FillingHost[], placed: PlacedPods
     ["no host that stays is Ready and schedulable", () => true],
     [`no host that stays has ${wanted}`, ({ node }) => hasLabels(node, pod.selector)],
     ["no host that stays meets its node affinity", ({ node }) => suitsLabels(pod, node)],
+    [
+      "no host that stays meets the node affinity of its volume",
+      ({ node }) => ofVolumes.every((terms) => meetsNodeTerms(terms, node)),
+    ],
     ["its hosts have taints that it does not tolerate", ({ node }) => bearsTaints(pod, node)],
     [
       `its host ports (${pod.hostPorts.join(", ")}) are taken`,
@@ -127,8 +139,7 @@ const hasLabels = ({ labels }: RoomNode, wanted: Labels): boolean =>
 
 /** Its node selector and its node affinity allow that Node. */
 export const suitsLabels = ({ selector, near }: RoomPod, node: RoomNode): boolean =>
-  hasLabels(node, selector) &&
-  (near.length === 0 || near.some((term) => term.every((rule) => meetsRequirement(rule, node.labels))));
+  hasLabels(node, selector) && meetsNodeTerms(near, node);
 
 const bearsTaints = ({ tolerations }: RoomPod, { taints }: RoomNode): boolean =>
   taints.every(

@@ -1,27 +1,14 @@
-/** Asks what pods want of a host and what Nodes offer. Each object is one line, in the form of a URL's query. */
+/** Queries what pods need of a host, what Nodes offer, and what ties pods to a host or to each other. */
 import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
+import { rowTemplate, rowsFormat } from "../../openshift/cluster/rows.ts";
 import { scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { quote } from "../../text/quote.ts";
+import { nodeTermsTemplate, podVolumesTemplate, volumesPart } from "./volumes.ts";
 
 /** Seconds for the list of all pods: a large cluster has tens of thousands. */
-export const allPodsSeconds = 120;
+const allPodsSeconds = 120;
 
-const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;
-
-/** Its words are joined by `+`, which is read as a blank. */
-const field = (name: string, ...words: readonly string[]): string => `&${name}=${words.join("+")}`;
-
-const within = (path: string, body: string): string =>
-  path.split(" ").reduceRight((inner, key) => `{{with ${key}}}${inner}{{end}}`, body);
-
-const each = (path: string, body: string): string => `{{range ${path}}}${body}{{end}}`;
-
-const pairs = (path: string, text: (key: string, value: string) => string): string =>
-  each(`$key, $value := ${path}`, text("{{urlquery $key}}", "{{urlquery $value}}"));
-
-const labels = (name: string, path: string): string => pairs(path, (key, value) => field(name, key, value));
-
-const requirement = `${word(".key")}+${word(".operator")}${each(".values", "+{{urlquery .}}")}`;
+const { word, field, within, each, pairs, labels, annotation, requirement } = rowTemplate;
 
 const requests = (name: string): string => within(".resources .requests", field(name, word(".cpu"), word(".memory")));
 
@@ -29,10 +16,7 @@ const hostPorts = each(".ports", `{{if .hostPort}}${field("port", word(".hostPor
 
 const required = ".requiredDuringSchedulingIgnoredDuringExecution";
 
-const nodeAffinity = within(
-  `.affinity .nodeAffinity ${required}`,
-  each("$n, $term := .nodeSelectorTerms", each("$term.matchExpressions", field("near", "{{$n}}", requirement))),
-);
+const nodeAffinity = within(`.affinity .nodeAffinity ${required}`, nodeTermsTemplate);
 
 const apart = (...words: readonly string[]): string => field("apart", "{{$n}}", word("$term.topologyKey"), ...words);
 
@@ -49,14 +33,14 @@ const antiAffinity = within(
 
 const conditions = within(".status", each(".conditions", field("is", word(".type"), word(".status"), word(".reason"))));
 
-const annotation = (name: string, key: string): string => within(".annotations", field(name, word(`index . "${key}"`)));
+const objectName = field("namespace", word(".namespace")) + field("name", word(".name"));
 
 const podRow = [
   within(
     ".metadata",
     [
-      field("namespace", word(".namespace")),
-      field("name", word(".name")),
+      objectName,
+      field("created", word(".creationTimestamp")),
       field("ending", word(".deletionTimestamp")),
       labels("label", ".labels"),
       each(".ownerReferences", `{{if .controller}}${field("owner", word(".kind"), word(".name"))}{{end}}`),
@@ -74,6 +58,7 @@ const podRow = [
       each(".initContainers", requests("first")),
       nodeAffinity,
       antiAffinity,
+      podVolumesTemplate,
     ].join(""),
   ),
   conditions,
@@ -90,16 +75,29 @@ const nodeRow = [
   conditions,
 ].join("");
 
-/** A last line of its own: an answer without it was cut off. */
-const rows = (row: string): string => quote(`go-template={{range .items}}row${row}{{"\\n"}}{{end}}end{{"\\n"}}`);
+const serviceRow = within(".metadata", objectName) + within(".spec", labels("select", ".selector"));
 
-const podsShell = `pods() { timeout ${allPodsSeconds} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rows(podRow)}; }`;
+const controllerRow =
+  field("kind", word(".kind")) +
+  within(".metadata", objectName) +
+  within(".spec .template .spec", field("node", word(".nodeName")));
 
-/** All Nodes, and all pods that have not ended. */
+const podsShell = `pods() { timeout ${allPodsSeconds} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podRow)}; }`;
+
+const allOf = (kinds: string, row: string): string =>
+  `timeout ${allPodsSeconds} oc get ${kinds} --all-namespaces -o ${rowsFormat(row)}`;
+
+/** Seconds for the whole of `roomProbe`: three long lists and two short ones. */
+export const roomProbeSeconds = 3 * allPodsSeconds + 60;
+
+/** All Nodes, volumes, Services and controllers, and all pods that have not finished. */
 export const roomProbe = (): string =>
   scriptInParts(`${clusterShell}
 ${podsShell}
-checked nodes o get nodes -o ${rows(nodeRow)}
+checked nodes o get nodes -o ${rowsFormat(nodeRow)}
+${volumesPart}
+checked services ${allOf("services", serviceRow)}
+checked controllers ${allOf("replicationcontrollers,replicasets.apps,statefulsets.apps,jobs.batch", controllerRow)}
 checked pods pods --all-namespaces`);
 
 /** Up to so many namespaces are asked for one by one. */

@@ -32,10 +32,11 @@ export interface RoomRehearsal extends Placement {
 export const isRouterPod = ({ namespace, labels, images }: RoomPod): boolean =>
   (namespace === "default" && labels.has("router")) || images.some((image) => /haproxy-router\b/.test(image));
 
-/** Undefined for any pod but those of a router or the registry. */
-export function infrastructureOf(pod: RoomPod): Workload | undefined {
-  const { namespace, owner, controller, config, labels } = pod;
-  if (!isRouterPod(pod) && !(namespace === "default" && labels.has("docker-registry"))) return undefined;
+export const isRegistryPod = ({ namespace, labels }: RoomPod): boolean =>
+  namespace === "default" && labels.has("docker-registry");
+
+/** Undefined for a pod whose controller is of another kind, such as a DaemonSet. */
+function scalableWorkloadOf({ namespace, owner, controller, config, labels }: RoomPod): Workload | undefined {
   if (owner === "ReplicationController")
     return config === ""
       ? { namespace, kind: "replicationcontroller", name: controller }
@@ -44,6 +45,13 @@ export function infrastructureOf(pod: RoomPod): Workload | undefined {
     ? { namespace, kind: "deployment", name: controller.replace(/-[^-]+$/, "") }
     : undefined;
 }
+
+/** Undefined for any pod but those of a router or the registry that can be scaled. */
+export const infrastructureOf = (pod: RoomPod): Workload | undefined =>
+  isRouterPod(pod) || isRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
+
+/** The name of the object that an administrator edits: a DeploymentConfig, a Deployment, a controller, or the pod. */
+export const workloadNameOf = (pod: RoomPod): string => scalableWorkloadOf(pod)?.name ?? (pod.controller || pod.name);
 
 /** Empty for a pod of none. */
 export const workloadKey = (workload: Workload | undefined): string =>

@@ -24,6 +24,8 @@ export interface IdentityFacts {
   readonly hostname: string;
   /** As `hostname -f` has it; absent: not asked. */
   readonly fullName?: string;
+  /** As `hostname -I` lists them; absent: not asked. */
+  readonly addresses?: readonly string[];
   readonly machineId: string;
   /** Seconds since the epoch, by the host's clock. */
   readonly time: number;
@@ -69,6 +71,9 @@ export const isReachable = <T extends object>(facts: T | Unreachable | undefined
 export const ifReachable = <T extends object>(facts: T | Unreachable | undefined): T | undefined =>
   isReachable(facts) ? facts : undefined;
 
+export const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
+  facts === undefined || "unknown" in facts ? undefined : facts;
+
 const decode = (bytes: Uint8Array): string => {
   const buffer = Buffer.from(bytes);
   const utf8 = buffer.toString("utf8");
@@ -106,10 +111,16 @@ export function fileFromPart(part: AnswerPart | undefined, path: string): FileFa
   return fileFromBytes(path, part.bytes);
 }
 
+/** Error messages come in the same stream. */
+const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
+
 export const readIdentity = (parts: ReadonlyMap<string, AnswerPart>): IdentityFacts => ({
   hostname: partWord(parts.get("hostname")),
   machineId: partWord(parts.get("machine-id")),
   ...(parts.has("full-name") && { fullName: partWord(parts.get("full-name")) }),
+  ...(parts.has("addresses") && {
+    addresses: partWord(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
+  }),
   time: Number(partWord(parts.get("time"))) || 0,
 });
 

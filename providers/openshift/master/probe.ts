@@ -40,6 +40,7 @@ export function masterProbe(options: { address: string; backupDirectory: string 
   return scriptInParts(`${identityProbe}${apiPortShell}${listenersShell}
 # a name server that is away must not hold up everything else
 part full-name timeout 2 hostname -f
+part addresses hostname -I
 file etcd.conf ${masterPaths.etcdConf}
 file master-config ${masterPaths.masterConfig}
 file master.env ${masterPaths.masterEnv}

@@ -1,0 +1,22 @@
+/** What depends on a host that is being retired: data, egress IPs and workloads. */
+import type { Change, World } from "../change/world.ts";
+import { leavingHosts, undeclaredLeaving } from "../openshift/host/change-hosts.ts";
+import { findStoredData } from "./data.ts";
+import { type Dependents, joinDependents } from "./dependent.ts";
+import { findEgressProjects } from "./egress.ts";
+import { findTiedWorkloads } from "./workloads.ts";
+
+/**
+ * The masters, nodes and etcd hosts that give up their Node or their machine. A host that only leaves etcd, or is only
+ * taken out of files, is not one of them.
+ * @param change with the leaving nodes among its leaving hosts
+ */
+export function hostsToCheck(change: Change): string[] {
+  const undeclared = new Set(undeclaredLeaving(change));
+  return Object.entries(leavingHosts(change)).flatMap(([name, { roles }]) =>
+    roles.includes("node") || (roles.length > 0 && undeclared.has(name)) ? [name] : [],
+  );
+}
+
+export const findDependents = (name: string, world: World, change: Change): Dependents =>
+  joinDependents([findStoredData, findEgressProjects, findTiedWorkloads].map((find) => find(name, world, change)));

@@ -1,0 +1,68 @@
+/** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
+import { z } from "zod";
+import { clusterShell } from "../openshift/cluster/oc-environment.ts";
+import { readRows, rowTemplate, rowsFormat } from "../openshift/cluster/rows.ts";
+import type { Unknown } from "../openshift/host/facts.ts";
+import { scriptInParts } from "../openshift/host/framed-answers.ts";
+
+const addressForm = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
+const addressesSchema = z.array(z.string().regex(addressForm)).readonly();
+
+/** The fields of a HostSubnet that are lost when its Node is deleted. */
+export const hostEgressSchema = z.object({ egressIPs: addressesSchema, egressCIDRs: addressesSchema });
+
+export type HostEgress = z.infer<typeof hostEgressSchema>;
+
+export interface HostSubnet extends HostEgress {
+  /** The name of its Node. */
+  readonly name: string;
+  readonly hostIP: string;
+}
+
+export interface EgressProject {
+  readonly name: string;
+  readonly egressIPs: readonly string[];
+}
+
+/** Both lists are empty on a cluster without the SDN's API. */
+export interface EgressFacts {
+  readonly subnets: readonly HostSubnet[];
+  /** The NetNamespaces that have egress IPs. */
+  readonly projects: readonly EgressProject[];
+}
+
+const { word, field, within, list } = rowTemplate;
+
+const projectRow = within(".metadata", field("name", word(".name"))) + list("ip", ".egressIPs");
+const subnetRow = projectRow + field("host", word(".hostIP")) + list("cidr", ".egressCIDRs");
+
+/** The list of API groups decides whether the API exists: `oc` reports an unknown type for other failures too. */
+export const egressProbe = (): string =>
+  scriptInParts(`${clusterShell}
+groups=$(o get --raw /apis 2>&1); code=$?
+sdn() { case $code:$groups in
+    0:*'"network.openshift.io"'*) o get "$@" ;;
+    0:*'"groups"'*) echo end ;;
+    *) printf '%s\\n' "$groups"; return 1 ;;
+  esac; }
+checked hostsubnets sdn hostsubnets -o ${rowsFormat(subnetRow)}
+checked netnamespaces sdn netnamespaces -o ${rowsFormat(projectRow)}`);
+
+export function parseEgress(stdout: string): EgressFacts | Unknown {
+  const rows = readRows(stdout, "hostsubnets");
+  if ("unknown" in rows) return rows;
+  const addresses = (row: URLSearchParams, name: string): string[] =>
+    row.getAll(name).filter((address) => addressForm.test(address));
+  const parseProject = (row: URLSearchParams): EgressProject => ({
+    name: row.get("name") ?? "",
+    egressIPs: addresses(row, "ip"),
+  });
+  return {
+    subnets: rows("hostsubnets", (row) => ({
+      ...parseProject(row),
+      hostIP: row.get("host") ?? "",
+      egressCIDRs: addresses(row, "cidr"),
+    })),
+    projects: rows("netnamespaces", parseProject).filter(({ egressIPs }) => egressIPs.length > 0),
+  };
+}

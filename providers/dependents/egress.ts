@@ -1,0 +1,104 @@
+/** Egress IPs. The SDN deletes a HostSubnet with its Node, and drops the traffic of a project whose IP no Node hosts. */
+import type { Change, World } from "../change/world.ts";
+import { firstFew } from "../node-drain/drain-rehearsal.ts";
+import { leavesAs } from "../openshift/host/change-hosts.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
+import { sh } from "../text/quote.ts";
+import type { Dependent, Dependents, Loss } from "./dependent.ts";
+import type { EgressFacts, EgressProject, HostEgress, HostSubnet } from "./egress-facts.ts";
+
+export function findEgressProjects(name: string, world: World, change: Change): Partial<Dependents> {
+  const { egress } = world;
+  if (egress === undefined || !leavesAs(name, change, "node")) return {};
+  const risk = `egress-lost:${name}`;
+  if ("unknown" in egress) {
+    const loss: Loss = { code: "egress-unanswered", risk, remedy: "make `oc get hostsubnets,netnamespaces` work" };
+    return { unchecked: [{ text: `could not check the egress IPs of ${name} (${egress.unknown})`, loss }] };
+  }
+  const own = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));
+  if (own === undefined) return {};
+  const remaining = remainingSubnets(egress, world, change);
+  const projects = egress.projects.filter(({ egressIPs }) => egressIPs.some((ip) => own.egressIPs.includes(ip)));
+  const ipsOf = ({ egressIPs }: EgressProject): string[] => egressIPs.filter((ip) => own.egressIPs.includes(ip));
+  const list = (some: readonly EgressProject[]): string =>
+    firstFew(some.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
+  const lost = projects.filter((project) => !remaining.some((subnet) => takesOver(subnet, project)));
+  const kept = projects.filter((project) => !lost.includes(project));
+  const found: Dependent[] = [];
+  if (lost.length > 0) {
+    const { release, take } = moveCommands(own, [...new Set(lost.flatMap(ipsOf))], remaining);
+    found.push({
+      relation: `hosts the egress IP ${list(lost)}, without which that project's outgoing traffic is dropped`,
+      loss: {
+        code: "egress-lost",
+        risk,
+        remedy: `move it to a node in the same subnet (\`${release}\`, then \`${take}\`)`,
+      },
+      followUp: `once the Node of ${name} is deleted, give its egress IPs to a node in the same subnet: \`${take}\``,
+    });
+  }
+  if (kept.length > 0) found.push({ relation: `hosts the egress IP ${list(kept)}; a remaining node takes over` });
+  return { found };
+}
+
+/** Those of the Ready Nodes that remain, the masters' last. */
+function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: Change): HostSubnet[] {
+  const byName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
+  return (ifReachable(cluster)?.nodes ?? [])
+    .filter(({ name, ready }) => ready && !leavesAs(name, change, "node"))
+    .toSorted((a, b) => Number(a.master === true) - Number(b.master === true))
+    .flatMap(({ name, called = name }) => byName.get(called) ?? []);
+}
+
+/** 3.11 assigns an IP to a Node with a matching `egressCIDRs` only if the project has no other egress IP. */
+const takesOver = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProject): boolean =>
+  project.egressIPs.some(
+    (ip) =>
+      egressIPs.includes(ip) || (project.egressIPs.length === 1 && egressCIDRs.some((cidr) => isInCidr(ip, cidr))),
+  );
+
+/** The SDN of 3.11 is IPv4 only. */
+function isInCidr(ip: string, cidr: string): boolean {
+  const [network = "", bits = "32"] = cidr.split("/");
+  const prefixOf = (address: string): number =>
+    Math.floor(address.split(".").reduce((sum, byte) => sum * 256 + Number(byte), 0) / 2 ** (32 - Number(bits)));
+  return prefixOf(ip) === prefixOf(network);
+}
+
+/** The arguments of `oc` that replace these fields of a HostSubnet. */
+export const patchSubnetWords = (node: string, fields: Partial<HostEgress>): string[] => [
+  "patch",
+  "hostsubnet",
+  node,
+  "--type",
+  "merge",
+  "-p",
+  JSON.stringify(fields),
+];
+
+/** A Node has either automatically or manually assigned egress IPs, so the target must be of the same kind. */
+function moveCommands(
+  from: HostSubnet,
+  ips: readonly string[],
+  remaining: readonly HostSubnet[],
+): { release: string; take: string } {
+  const isAutomatic = from.egressCIDRs.length > 0;
+  const [target] = remaining
+    .filter(({ egressIPs, egressCIDRs }) =>
+      isAutomatic ? egressCIDRs.length > 0 || egressIPs.length === 0 : egressCIDRs.length === 0,
+    )
+    .filter(({ hostIP }) => isInCidr(hostIP, `${from.hostIP}/24`))
+    .toSorted((a, b) => b.egressIPs.length - a.egressIPs.length);
+  const patch = (node: string, fields: Partial<HostEgress>): string => sh`oc ${patchSubnetWords(node, fields)}`;
+  const { name = "OTHER-NODE", egressIPs = [], egressCIDRs = [] } = target ?? {};
+  return isAutomatic
+    ? {
+        release: patch(from.name, { egressCIDRs: [], egressIPs: [] }),
+        take: patch(name, { egressCIDRs: [...new Set([...egressCIDRs, ...from.egressCIDRs])] }),
+      }
+    : {
+        release: patch(from.name, { egressIPs: from.egressIPs.filter((ip) => !ips.includes(ip)) }),
+        take: patch(name, { egressIPs: [...egressIPs, ...ips] }),
+      };
+}

@@ -1,0 +1,64 @@
+/** Reports what depends on each host that is being retired, and refuses an unacknowledged loss. */
+import { type Judgement, joinJudgements } from "../change/judgement.ts";
+import { hasMember } from "../change/members.ts";
+import { isLeavingNode } from "../change/nodes.ts";
+import { type Change, type World, isBeyondDraining } from "../change/world.ts";
+import { groupBy } from "../collections.ts";
+import type { Loss } from "../dependents/dependent.ts";
+import { findDependents, hostsToCheck } from "../dependents/dependents.ts";
+import { isCordonedOrOutOfPool } from "../node-drain/plan.ts";
+import { leavesAs } from "../openshift/host/change-hosts.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { isManifestDisabled } from "../openshift/master/facts.ts";
+import { controllersPod } from "../static-pods/plan.ts";
+import { escapeControls } from "../text/quote.ts";
+import { Refusal } from "../text/refusal.ts";
+
+/** @param resumed the hosts whose retirement an earlier run has accepted */
+export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<Judgement> =>
+  joinJudgements(hostsToCheck(change).map((name) => judgeHost(name, world, change, resumed.includes(name))));
+
+function judgeHost(name: string, world: World, change: Change, isResumed: boolean): Partial<Judgement> {
+  const { found, unchecked } = findDependents(name, world, change);
+  const isGone = isBeyondDraining(name, world, change);
+  const hasBegun = hasRetirementBegun(name, world, change, isResumed);
+  // a node can wait half-drained, and the drain itself would take the last router down
+  const stopsBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
+  const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
+    item.loss !== undefined &&
+    !change.settings.acknowledge.includes(item.loss.risk) &&
+    (stopsBegun(item.loss) || !(isGone || hasBegun));
+  const losses = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
+  return {
+    refusals: losses.map((some) => {
+      const relations = some.map(({ relation }) => relation).join("; it ");
+      const remedy = [...new Set(some.map(({ loss }) => loss.remedy))].join("; ");
+      return refuseLoss(`${name} ${relations}`, relations, { ...some[0].loss, remedy });
+    }),
+    passing: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
+    left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),
+    dependents: [...found.map(({ relation }) => `${name} ${relation}`), ...unchecked.map(({ text }) => text)].map(
+      (line) => escapeControls(line),
+    ),
+  };
+}
+
+/** @param subject with the risk, it identifies the refusal: a router that runs on several leaving hosts gets only one */
+const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss): Refusal =>
+  new Refusal(code, escapeControls(`${text}. First ${remedy}, or acknowledge \`${risk}\``), {
+    about: `${risk} ${subject}`,
+    risks: [risk],
+  });
+
+/**
+ * For a master it takes two signs. An accepted run may have failed before it changed anything, and a cordon or stopped
+ * controllers alone may be an administrator's doing.
+ */
+function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
+  if (!leavesAs(name, change, "node")) return hasMember(name, world, change) === false;
+  if (ifReachable(world.cluster)?.nodes.every((node) => node.name !== name)) return true;
+  if (isLeavingNode(name, change)) return isResumed;
+  const facts = ifReachable(world.hosts[name]);
+  const areControllersOff = facts !== undefined && isManifestDisabled(facts, controllersPod.manifest);
+  return [isResumed, areControllersOff, isCordonedOrOutOfPool(name, world, change)].filter(Boolean).length >= 2;
+}

@@ -1,0 +1,376 @@
+/** What depends on a host that is retired: data, egress IPs and workloads. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { answerFor, retirementOf } from "../../commands/documents/diagnosis.ts";
+import type { World } from "../../providers/change/world.ts";
+import { isStorageServer } from "../../providers/dependents/data.ts";
+import { Session } from "../../providers/lifecycle/session.ts";
+import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import { type HostPath, type PersistentVolume, noVolumes } from "../../providers/node-drain/room/volumes.ts";
+import { judgeChange } from "../../providers/preflight/judge.ts";
+import { preflight } from "../../providers/preflight/resource.ts";
+import { checkSettings } from "../../providers/settings.ts";
+import { simulatedDriver } from "../../simulator/driver/driver.ts";
+import { Interrupter, failAt, killAt } from "../../simulator/interruption.ts";
+import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
+import { setPower, site } from "../../simulator/model/install.ts";
+import { appBudget, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Run, Stack } from "../../simulator/stack.ts";
+import { afterEachKill, etcdName, masterName, nodeName, oneLineOf, quickUp, refusalOfUp } from "./support.ts";
+
+const [master2, master3, node1, node2] = [masterName(2), masterName(3), nodeName(1), nodeName(2)];
+
+async function stackWith(change: (cluster: Cluster) => unknown): Promise<Stack> {
+  const stack = await adoptedStack({ nodes: 4, routers: 2 }, { retireNodes: true });
+  change(stack.cluster);
+  return stack;
+}
+
+/** What Preflight says if this host's line is deleted. */
+async function verdictOn(
+  name: string,
+  change: (cluster: Cluster) => unknown,
+): Promise<{ refusal: string; notes: string }> {
+  const { refusal, notes } = await (await stackWith(change)).deleteLine(name).preflight();
+  return { refusal: oneLineOf(refusal), notes: notes.join("\n") };
+}
+
+const refusalFor = async (name: string, change: (cluster: Cluster) => unknown): Promise<string> =>
+  (await verdictOn(name, change)).refusal;
+
+const servedBy = (server: string) => (cluster: Cluster) => cluster.volumes.push(nfsVolume("pv-1", server));
+
+describe("a volume that a host serves", () => {
+  for (const server of [master3, site.master(3).address, "master-3", "MASTER-3.example.com."])
+    it(`is refused if its server is ${server}`, async () => {
+      assert.match(
+        await refusalFor(master3, servedBy(server)),
+        /serves the NFS volume pv-1 \(demo\/data\)\. First move the data to another host, or acknowledge `lost-replicas:master-3/,
+      );
+    });
+
+  it("is not taken for the host's if its server is another host, or has another domain", async () => {
+    const other = await verdictOn(master3, servedBy(master2));
+    assert.doesNotMatch(other.refusal + other.notes, /pv-1|resolve/);
+    const foreign = await verdictOn(master3, servedBy("master-3.example.org"));
+    assert.equal(foreign.refusal, "");
+    assert.match(foreign.notes, /could not resolve the storage server master-3\.example\.org/);
+  });
+
+  it("is shown in the plan and in the summary once its loss is accepted", async () => {
+    const stack = (await stackWith(servedBy(master3))).deleteLine(master3).acknowledge(`lost-replicas:${master3}`);
+    const { plan, summary } = await stack.mustUp();
+    for (const page of [plan, summary])
+      assert.match(oneLineOf(page), /dependents master-3\.example\.com serves the NFS volume pv-1/);
+  });
+
+  it("is refused on an etcd host too, but not if a master only gives up its member", async () => {
+    const stack = await adoptedStack({ members: [0, 1, 2, 3].map((n) => site.etcd(n)) });
+    servedBy(etcdName(3))(stack.cluster);
+    assert.match(await refusalOfUp(stack.deleteLine(etcdName(3))), /serves the NFS volume pv-1/);
+    await quickUp((await stackWith(servedBy(master3))).putLine(master3, { etcd: false }));
+  });
+
+  it("is only reported for a host that is gone", async () => {
+    const stack = await stackWith(servedBy(node1));
+    setPower(stack.cluster, stack.cluster.machine(node1), false);
+    const { plan } = await stack.deleteLine(node1).acknowledge(`host-gone:${node1}`).mustUp();
+    assert.match(oneLineOf(plan), /serves the NFS volume pv-1/);
+  });
+});
+
+describe("a retirement that has begun", () => {
+  for (const name of [master3, node1])
+    it(`of ${name} is not stopped by a new dependent`, async () => {
+      const start = (await stackWith(() => undefined)).deleteLine(name);
+      await afterEachKill(start, async (stack, killed) => {
+        servedBy(name)(stack.cluster);
+        const { refusal } = await stack.preflight();
+        const isUntouched = name === master3 && killed.actions.length === 0;
+        if (isUntouched) assert.match(refusal, /serves the NFS volume/);
+        else if (killed.actions.length > 1) await quickUp(stack);
+      });
+    });
+
+  it("is not assumed after a failed backup, or from an administrator's cordon", async () => {
+    const failed = (await stackWith(() => undefined)).deleteLine(master3);
+    await quickUp(failed, failAt("backup"));
+    servedBy(master3)(failed.cluster);
+    assert.match(await refusalOfUp(failed), /serves the NFS volume/);
+    for (const name of [master3, node1]) {
+      const cordoned = await stackWith(servedBy(name));
+      cordoned.cluster.node(name).unschedulable = true;
+      assert.match(await refusalOfUp(cordoned.deleteLine(name)), /serves the NFS volume/);
+    }
+  });
+});
+
+describe("a hostPath mount", () => {
+  const mounting =
+    (path: Partial<HostPath>, more: Partial<RoomPod> = {}) =>
+    (cluster: Cluster) => {
+      const writablePaths = [{ path: "/srv/data", type: "", ...path }];
+      cluster.pods.push(appPod("db", node1, { volumes: { ...noVolumes, writablePaths }, ...more }));
+    };
+
+  it("counts unless it is runtime state, a log, a device or a socket", async () => {
+    for (const path of ["/srv/data", "/var/logs", "/running", "/"])
+      assert.match(await refusalFor(node1, mounting({ path })), /has the hostPath data of demo\/db-node-1/, path);
+    for (const path of ["/run/a", "/var/run", "/var/log/a", "/dev/a", "/sys", "/proc/1", "/etc/localtime", "/a/b.sock"])
+      assert.equal(await refusalFor(node1, mounting({ path })), "", path);
+  });
+
+  it("of a static pod or a DaemonSet does not count", async () => {
+    for (const more of [{ owner: "DaemonSet" }, { owner: "", mirror: true }])
+      assert.equal(await refusalFor(node1, mounting({}, more)), "");
+  });
+
+  it("of a storage server counts, and a client is not a server", () => {
+    const isServer = (controller: string, owner = "DaemonSet"): boolean =>
+      isStorageServer({ owner, controller, name: "a" });
+    for (const server of ["glusterfs-storage", "glusterfs-registry", "portworx"]) assert.ok(isServer(server), server);
+    for (const server of ["rook-ceph-osd-0", "rook-ceph-mon-a"]) assert.ok(isServer(server, "ReplicaSet"), server);
+    for (const other of ["glusterblock-provisioner", "csi-glusterfsplugin", "quobyte-client", "sdn", "ceph-monitoring"])
+      assert.ok(!isServer(other), other);
+    assert.ok(!isServer("gluster-dashboard-1", "ReplicationController"));
+  });
+});
+
+describe("a local volume", () => {
+  const onAny = (key: string, ...values: string[]): PersistentVolume => ({
+    ...nfsVolume("pv-1", ""),
+    servers: [],
+    onHost: { kind: "local", path: "/mnt/a", type: "" },
+    affinity: [[{ key, operator: "In", values }]],
+  });
+  const userOn = (node: string): RoomPod =>
+    appPod("db", node, { volumes: { ...noVolumes, claims: [{ name: "demo/data", isWritable: true }] } });
+
+  it("that fits several hosts is on the one where its pod runs; without a pod, the plan says that it cannot tell", async () => {
+    const withUsers =
+      (...users: RoomPod[]) =>
+      (cluster: Cluster) => {
+        cluster.volumes.push(onAny("role", "node"));
+        cluster.pods.push(...users);
+      };
+    assert.match(await refusalFor(node1, withUsers(userOn(node1))), /has the only copy of the local volume pv-1/);
+    assert.doesNotMatch(JSON.stringify(await verdictOn(node1, withUsers(userOn(node2)))), /pv-1/);
+    const unused = await verdictOn(node1, withUsers());
+    assert.equal(unused.refusal, "");
+    assert.match(unused.notes, /could not find out which host has the data of pv-1/);
+  });
+
+  it("keeps its pod Pending, and no later drain waits for that pod", async () => {
+    const stack = await stackWith((cluster) => {
+      cluster.volumes.push(onAny("metadata.name", node1));
+      cluster.pods.push(userOn(node1), appPod("db", node2));
+    });
+    const run = await stack.deleteLine(node1).deleteLine(node2).acknowledge(`lost-replicas:${node1}`).mustUp();
+    assert.match(run.notes.join(), /demo\/db-node-1 would stay Pending: .* node affinity of its volume/);
+    assert.deepEqual(awaitedIn(run).at(-1), ["db 1"]);
+  });
+});
+
+const awaitedIn = ({ steps }: Run): string[][] =>
+  steps.flatMap((step) =>
+    "awaits" in step ? [step.awaits.map(({ controller, ready }) => `${controller} ${ready}`)] : [],
+  );
+
+describe("an egress IP", () => {
+  const [ip, second] = ["192.168.55.200", "192.168.55.201"];
+  const hosting =
+    (more: (cluster: Cluster) => unknown = () => undefined) =>
+    (cluster: Cluster) => {
+      cluster.projects = [{ name: "billing", egressIPs: [ip] }];
+      cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs: [] };
+      more(cluster);
+    };
+  const withRange = (cidr: string) => (cluster: Cluster) =>
+    (cluster.node(node2).egress = { egressIPs: [], egressCIDRs: [cidr] });
+  const withTwo = (cluster: Cluster) => (cluster.projects = [{ name: "billing", egressIPs: [ip, second] }]);
+
+  const cases: Record<string, readonly [more: (cluster: Cluster) => unknown, isLost: boolean]> = {
+    "another node's range covers it": [withRange("192.168.55.192/27"), false],
+    "another node's range does not cover it": [withRange("192.168.55.224/27"), true],
+    "the node with the range is not Ready": [
+      (cluster) => [withRange("192.168.55.0/24")(cluster), (cluster.node(node2).ready = false)],
+      true,
+    ],
+    "a range covers it, but its project has two": [
+      (cluster) => [withRange("192.168.55.0/24")(cluster), withTwo(cluster)],
+      true,
+    ],
+    "its project has a second one on another node": [
+      (cluster) => [withTwo(cluster), (cluster.node(node2).egress = { egressIPs: [second], egressCIDRs: [] })],
+      false,
+    ],
+    "no project uses it": [(cluster) => (cluster.projects = []), false],
+  };
+  for (const [what, [more, isLost]] of Object.entries(cases))
+    it(`is ${isLost ? "refused" : "not refused"} if ${what}`, async () => {
+      assert.match(await refusalFor(node1, hosting(more)), isLost ? /egress-lost:node-1/ : /^$/);
+    });
+
+  it("is refused if the node with the range leaves too", async () => {
+    const stack = await stackWith(hosting(withRange("192.168.55.0/24")));
+    assert.match(await refusalOfUp(stack.deleteLine(node1).deleteLine(node2)), /egress-lost:node-1/);
+  });
+
+  it("is no longer refused after the commands of the refusal", async () => {
+    for (const egressCIDRs of [[], ["192.168.55.192/27"]]) {
+      const stack = await stackWith(
+        hosting((cluster) => (cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs })),
+      );
+      const patches = (await refusalOfUp(stack.deleteLine(node1))).matchAll(
+        /oc patch hostsubnet (\S+) --type merge -p '(.*?)'/g,
+      );
+      for (const [, name = "", fields = ""] of patches) {
+        const node = stack.cluster.node(name);
+        node.egress = { egressIPs: [], egressCIDRs: [], ...node.egress, ...(JSON.parse(fields) as object) };
+      }
+      await quickUp(stack);
+      assert.match(JSON.stringify(stack.cluster.nodes), egressCIDRs.length === 0 ? /55\.200/ : /55\.192\/27/);
+    }
+  });
+});
+
+describe("the last router", () => {
+  const onlyOn = (node: string, more: Partial<RoomPod>) => (cluster: Cluster) => {
+    cluster.node(node).marks = { labels: [...cluster.node(node).marks.labels, "shard=edge"], taints: [] };
+    cluster.pods.push({
+      ...routerReplica(node),
+      name: "edge-a",
+      controller: "edge",
+      config: "",
+      selector: new Map([["shard", "edge"]]),
+      ...more,
+    });
+  };
+
+  for (const owner of ["DaemonSet", "StatefulSet", "ReplicationController"])
+    for (const name of [master3, node1])
+      it(`of a ${owner} on ${name} is refused`, async () => {
+        assert.match(
+          await refusalFor(name, onlyOn(name, { owner })),
+          /runs the router default\/edge.*`no-host-left:edge`/,
+        );
+      });
+
+  it("is not the last if another host has a ready pod of it, or can get one", async () => {
+    const withPeer = (ready: boolean) => (cluster: Cluster) => {
+      onlyOn(node1, { owner: "DaemonSet" })(cluster);
+      onlyOn(node2, { owner: "DaemonSet", name: "edge-b", ready })(cluster);
+    };
+    assert.equal(await refusalFor(node1, withPeer(true)), "");
+    assert.match(await refusalFor(node1, withPeer(false)), /no-host-left:edge/);
+    const anyMaster = new Map([masterRoleLabel.split("=") as [string, string]]);
+    assert.equal(await refusalFor(master3, onlyOn(master3, { owner: "StatefulSet", selector: anyMaster })), "");
+  });
+});
+
+describe("an application", () => {
+  const member = (name: string, node: string, more: Partial<RoomPod> = {}): RoomPod =>
+    appPod(name, node, {
+      labels: new Map([
+        ["app", "db"],
+        ["member", name],
+      ]),
+      ...more,
+    });
+
+  it("whose members share only a PDB is drained one member at a time", async () => {
+    const stack = await stackWith((cluster) => {
+      cluster.pods.push(member("a", node1), member("b", node2));
+      cluster.budgets = [appBudget("db", 1)];
+    });
+    assert.deepEqual(awaitedIn(await stack.deleteLine(node1).deleteLine(node2).mustUp()), [[], ["a 1"]]);
+  });
+
+  it("is not joined by a Service of another namespace, or by one without a selector", async () => {
+    const stack = await stackWith((cluster) => {
+      cluster.pods.push(member("a", node1), member("b", node2));
+      cluster.services = [
+        { namespace: "other", selector: new Map([["app", "db"]]) },
+        { namespace: "demo", selector: new Map() },
+      ];
+    });
+    assert.deepEqual(awaitedIn(await stack.deleteLine(node1).deleteLine(node2).mustUp()), [[], []]);
+  });
+
+  const withService =
+    (...pods: RoomPod[]) =>
+    (cluster: Cluster) => {
+      cluster.pods.push(...pods);
+      cluster.services = [{ namespace: "demo", selector: new Map([["app", "db"]]) }];
+    };
+
+  it("is waited for between the drains of two masters", async () => {
+    const stack = await adoptedStack({ masters: 5 });
+    withService(member("a", master3), member("b", masterName(4)))(stack.cluster);
+    const [, second] = awaitedIn(await stack.deleteLine(master3).deleteLine(masterName(4)).mustUp());
+    assert.ok(second?.includes("a 1"), String(second));
+  });
+
+  it("is waited for after an interrupted run, but not for ever", async () => {
+    const stack = (await stackWith(withService(member("a", node1), member("b", node2))))
+      .deleteLine(node1)
+      .deleteLine(node2);
+    const { steps } = await quickUp(stack.copy());
+    await quickUp(stack, killAt(steps.findLastIndex((step) => step.do === "drain-node")));
+    const { cluster } = stack;
+    cluster.pods = cluster.pods.map((pod) =>
+      pod.controller === "a" ? { ...pod, ready: false, created: cluster.now } : pod,
+    );
+    assert.deepEqual(awaitedIn(await quickUp(stack.copy())), [["a 1"]]);
+    const late = await quickUp(stack.waitDays(1));
+    assert.deepEqual(awaitedIn(late), [[]]);
+    assert.match(
+      late.notes.join(),
+      /demo\/a-node-1 is not ready, and this change evicts demo\/b-node-2 of the same application/,
+    );
+  });
+});
+
+describe("doctor", () => {
+  async function lookWithout(name: string, stack: Stack) {
+    const settings = checkSettings({ ...stack.config });
+    const session = new Session(settings, simulatedDriver(stack.cluster, new Interrupter(undefined, () => undefined)));
+    return session.look(retirementOf(name, settings), undefined, preflight.asks);
+  }
+
+  it("reports what depends on each master", async () => {
+    const stack = await stackWith(servedBy(master3));
+    const answers = [];
+    for (const name of [master2, master3]) {
+      const { world, change } = await lookWithout(name, stack);
+      const { answer, risks, dependents } = answerFor(name, world, change, () => 1);
+      answers.push([answer, risks, dependents]);
+    }
+    assert.deepEqual(answers, [
+      ["yes", [], []],
+      ["with a risk", [`lost-replicas:${master3}`], [`${master3} serves the NFS volume pv-1 (demo/data)`]],
+    ]);
+  });
+
+  it("and Preflight say which check could not be made", async () => {
+    const { world, change } = await lookWithout(master3, await stackWith(() => undefined));
+    const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
+    for (const [part, code] of [
+      ["storage", "volumes-unanswered"],
+      ["egress", "egress-unanswered"],
+    ] as const) {
+      const { passing } = judgeChange(without(part), change, undefined);
+      assert.deepEqual(
+        passing.map((refusal) => refusal.code),
+        [code],
+      );
+      const { answer, dependents } = answerFor(master3, without(part), change, () => 1);
+      assert.equal(answer, "no");
+      assert.match(String(dependents), /could not check .* \(denied\)/);
+    }
+    const { answer, dependents } = answerFor(master3, without("room"), change, () => 1);
+    assert.equal(answer, "yes");
+    assert.match(String(dependents), /could not list the pods \(denied\)/);
+  });
+});

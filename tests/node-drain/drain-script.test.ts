@@ -51,11 +51,12 @@ for (const shell of shells)
       assert.throws(() => process.kill(pid, 0), /ESRCH/);
     });
     it("leaves nobody behind who waits for our input", async () => {
-      host.fake("oc", "sleep 0.2");
+      host.fake("oc", 'until [ -e "$HERE/seen" ]; do sleep 0.02; done');
       // an input that is open until long after
       const sleeper = spawn("sleep", ["60"], { stdio: ["ignore", "pipe", "ignore"] });
       const { ended } = beginDrainScript(host, script, shell, sleeper.stdout);
       await until(() => processes().length > 1);
+      host.file("seen", "");
       await ended;
       await until(() => processes().length === 0);
       sleeper.kill();

@@ -2,10 +2,17 @@
 import { applyPatch, structuredPatch } from "diff";
 import { filterKeys } from "../collections.ts";
 import { type NamedMember, hostAndPort, ownMember } from "../openshift/etcd/conf.ts";
-import { type HostIdentity, bracketed, isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
+import {
+  type HostIdentity,
+  bracketed,
+  canonicalAddress,
+  isAddressOf,
+  isIpLiteral,
+} from "../openshift/host/addresses.ts";
 import {
   adoptedMasters,
   allWithRole,
+  hostNamesOf,
   leavingAs,
   rejoiningMasters,
   returningHosts,
@@ -15,7 +22,7 @@ import {
   staysAs,
 } from "../openshift/host/change-hosts.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
-import { hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
+import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { isHostName } from "../settings.ts";
@@ -68,17 +75,37 @@ export const comingMembers = (change: Change): string[] => [
 export const establishedMasters = (change: Change): HostAddresses =>
   filterKeys(stayingAs(change, "master"), (name) => !adoptedMasters(change).includes(name));
 
-/** What NO_PROXY lacks of a master: its name, its address or both, as the list has every other master. */
+/** A host's names of each kind. One name can be of several kinds, and a host can lack a kind. */
+function namesByKind(name: string, change: Change) {
+  const [address = name] = identityOf(name, change).addresses;
+  const node = nodeNameOf(name, change);
+  // `others` omits what is also its Node's name, its declared name or its declared address
+  const reported = (isOfKind: (word: string) => boolean): string[] => {
+    const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
+    return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
+  };
+  return {
+    declared: [name],
+    node: [node],
+    fullHostName: reported((word) => !isIpLiteral(word) && word.includes(".")),
+    shortHostName: reported((word) => !isIpLiteral(word) && !word.includes(".")),
+    declaredAddress: [address],
+    nodeAddress: reported(isIpLiteral),
+  };
+}
+
+/** What NO_PROXY lacks of a master: each kind of name or address under which the list has all the other masters. */
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
-  const identity = identityOf(name, change);
-  if (items.some((item) => isAddressOf(identity, item))) return [];
   const staying = establishedMasters(change);
-  const masters = Object.keys(staying).length > 0 ? staying : leavingAs(change, "master");
-  const hasAll = (words: readonly string[]): boolean => words.every((word) => items.includes(word));
-  return [
-    ...(hasAll(Object.keys(masters)) ? [name] : []),
-    ...(hasAll(Object.values(masters)) ? identity.addresses.slice(0, 1) : []),
-  ];
+  const masters = Object.keys(Object.keys(staying).length > 0 ? staying : leavingAs(change, "master"));
+  const theirs = masters.map((master) => namesByKind(master, change));
+  const own = namesByKind(name, change);
+  const listed = new Set(items.map(canonicalAddress));
+  const hasAny = (words: readonly string[]): boolean => words.some((word) => listed.has(canonicalAddress(word)));
+  const lacking = (Object.keys(own) as (keyof typeof own)[])
+    .filter((kind) => !hasAny(own[kind]) && theirs.every((names) => hasAny(names[kind])))
+    .flatMap((kind) => own[kind].slice(0, 1));
+  return [...new Set(lacking)];
 }
 
 /** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */

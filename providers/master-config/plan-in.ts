@@ -1,20 +1,30 @@
 /** MasterConfig's part in a return: master-config.yaml and master.env, of the other masters and of the returning one. */
-import { type ListReturn, type OwnLists, listReturnStep, urlDifferences } from "../change/joining.ts";
+import {
+  type ListReturn,
+  type OwnLists,
+  keptTextsOf,
+  listReturnStep,
+  noProxyItems,
+  urlDifferences,
+} from "../change/joining.ts";
 import { stayingMasterFacts } from "../change/planner.ts";
 import { asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Planner } from "../change/world.ts";
-import { type HostIdentity, isAddressOf } from "../openshift/host/addresses.ts";
+import { type HostIdentity, canonicalAddress, isAddressOf } from "../openshift/host/addresses.ts";
 import { retiredMasters, stayingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
 import {
   addClientUrl,
   addNoProxy,
   clientUrls,
   dropMaster,
   dropNoProxy,
+  noProxyList,
   withMasterCount,
 } from "../openshift/master/config.ts";
+import { unlessRefused } from "../text/refusal.ts";
 import { clientUrlsEditor, noProxyEditor } from "./plan.ts";
 
 /** Nothing is restarted: a running API works without the added endpoint. */
@@ -28,7 +38,16 @@ export const planMasterConfigIn: Planner = (world, change) => {
     drop,
     add: (text, name) => (drop(text, name).text === text ? add(text, name) : text),
   };
-  const env: ListReturn = { ...noProxyEditor(change), where: "NO_PROXY (the API is not restarted)", role: "master" };
+  const env: ListReturn = {
+    where: "NO_PROXY (the API is not restarted)",
+    role: "master",
+    drop: noProxyEditor(change).drop,
+    // a list that has the master again stays as it was before the retirement, even if it lacks one of its names
+    add: (text, name) =>
+      addNoProxy(text, (items) =>
+        items.some((item) => isAddressOf(identityOf(name, change), item)) ? [] : noProxyItems(items, name, change),
+      ),
+  };
   return stayingMasters(change).flatMap((host) => {
     const { masterConfig, masterEnv } = stayingMasterFacts(world, host).files;
     const edits = [
@@ -53,16 +72,41 @@ export function withCurrentClientUrls(text: string, lists: OwnLists): string {
 }
 
 /** The returning master's own master.env. */
-export function withCurrentNoProxy(text: string, { peer, world, change }: OwnLists): string {
+export function withCurrentNoProxy(text: string, lists: OwnLists): string {
+  const { peer, world, change } = lists;
   const theirs = stayingMasterFacts(world, peer).files.masterEnv?.text ?? "";
   const masters = stayingMasters(change).map((master) => identityOf(master, change));
-  const added = addNoProxy(text, (items) =>
-    masters
+  const added = addNoProxy(text, (items, key) => {
+    const ofMasters = masters
       .filter((master) => !items.some((item) => isAddressOf(master, item)))
-      .flatMap((master) => [...new Set(dropNoProxy(theirs, master).dropped.map(({ value }) => value))]),
-  );
+      .flatMap((master) => noProxyList(theirs, key).filter((item) => isAddressOf(master, item)));
+    const listed = new Set(items.map(canonicalAddress));
+    const wanted = new Set([...ofMasters, ...gainedNoProxyItems(key, lists)]);
+    return [...wanted].filter((item) => !listed.has(canonicalAddress(item)));
+  });
   const isInUse = (host: HostIdentity): boolean => dropNoProxy(theirs, host).dropped.length > 0;
   return Object.entries(retiredMasters(change))
     .map(([retired, address]): HostIdentity => ({ name: retired, addresses: [address] }))
     .reduce((now, host) => (isInUse(host) ? now : dropNoProxy(now, host).text), added);
+}
+
+/** An item that means the same to a shell with any quotes or none. */
+const plainItem = /^[\w.*:/[\]-]+$/;
+
+/** The items that all remaining masters have, except those that the peer already had when this master was retired. */
+function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
+  // copies are read only on remaining hosts, so this leaves out the other returning masters
+  const remaining = stayingMasters(change).filter((master) => master === peer || world.forReturn?.kept[master]);
+  const [first = [], ...others] = remaining.map((master) =>
+    noProxyList(stayingMasterFacts(world, master).files.masterEnv?.text ?? "", key),
+  );
+  const identity = identityOf(name, change);
+  // files from an archive may be older than any copy
+  const copies = world.forReturn?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
+  const atRetirement = copies
+    .map((copy) => unlessRefused(() => noProxyList(copy, key)) ?? [])
+    .find((items) => items.some((item) => isAddressOf(identity, item)));
+  return [...new Set(first)]
+    .filter((item) => others.every((items) => items.includes(item)) && atRetirement?.includes(item) !== true)
+    .filter((item) => plainItem.test(item) && !isAddressOf(identity, item));
 }

@@ -25,6 +25,7 @@ import { type HostIdentity, isAddressOf } from "../host/addresses.ts";
 
 const URLS = "etcdClientInfo.urls";
 const COUNT = "kubernetesMasterConfig.masterCount";
+const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
 
 /** What was taken out or replaced: `value` is what stood there. */
 export interface DroppedSetting {
@@ -110,7 +111,7 @@ export function masterCountOf(yaml: string): number | undefined {
  */
 export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: string; value: string }> {
   let text = env;
-  const dropped = ["NO_PROXY", "no_proxy"].flatMap((key) => {
+  const dropped = NO_PROXY_KEYS.flatMap((key) => {
     if (followsTheOther(text, key)) return [];
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
@@ -122,12 +123,27 @@ export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: stri
 }
 
 /** Adds to NO_PROXY and no_proxy what `lacking` gives for the items they have. @throws Refusal as `dropNoProxy` does */
-export const addNoProxy = (env: string, lacking: (items: readonly string[]) => readonly string[]): string =>
-  ["NO_PROXY", "no_proxy"].reduce((text, key) => {
+export const addNoProxy = (
+  env: string,
+  lacking: (items: readonly string[], key: string) => readonly string[],
+): string =>
+  NO_PROXY_KEYS.reduce((text, key) => {
     const assignment = followsTheOther(text, key) ? undefined : effectiveAssignment(text, key);
-    const items = assignment === undefined ? [] : lacking(itemsOf(assignment.value));
+    const items = assignment === undefined ? [] : lacking(itemsOf(assignment.value), key);
     return assignment === undefined || items.length === 0 ? text : appendItem(text, assignment, items.join(","));
   }, env);
+
+/**
+ * The items of NO_PROXY or no_proxy; those of the other spelling if the key is not set or refers to it.
+ * @throws Refusal as `dropNoProxy` does
+ */
+export function noProxyList(env: string, key: string): string[] {
+  for (const each of new Set([key, ...NO_PROXY_KEYS])) {
+    const assignment = followsTheOther(env, each) ? undefined : effectiveAssignment(env, each);
+    if (assignment !== undefined) return itemsOf(assignment.value);
+  }
+  return [];
+}
 
 /** `no_proxy=$NO_PROXY`, or the other way round. */
 function followsTheOther(env: string, key: string): boolean {

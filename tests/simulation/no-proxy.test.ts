@@ -1,0 +1,83 @@
+/** What NO_PROXY gains when a master is added or returns. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { noProxyList } from "../../providers/openshift/master/config.ts";
+import { addMaster, installCluster, site } from "../../simulator/model/install.ts";
+import { textOf } from "../../simulator/model/machine.ts";
+import type { NamedHost } from "../../simulator/model/texts.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { Stack } from "../../simulator/stack.ts";
+import { assertNoUpdate, masterName, quickUp } from "./support.ts";
+
+const envOf = ({ cluster }: Stack, n: number): string => textOf(cluster.machine(masterName(n)), masterPaths.masterEnv);
+
+function editEnv({ cluster }: Stack, masters: readonly number[], change: (text: string) => string): void {
+  for (const machine of masters.map((n) => cluster.machine(masterName(n)))) {
+    cluster.edit(machine, masterPaths.masterEnv, change);
+    cluster.restart(machine, "apiserver.yaml");
+  }
+}
+
+describe("a new master gets each kind of name under which NO_PROXY has the others", () => {
+  const fourth = site.master(3);
+  const aliasOf = ({ name }: NamedHost): string => name.replace(/-(\d).*/, "$1");
+  const three = [0, 1, 2].map(site.master);
+  const [names, addresses] = [three.map(({ name }) => name), three.map(({ address }) => address)];
+
+  for (const [title, declaredAs, listed, gained] of [
+    ["host name and address", undefined, [...names, ...addresses], [fourth.name, fourth.address]],
+    ["the same if it is declared by an alias", aliasOf, [...names, ...addresses], [fourth.name, fourth.address]],
+    ["the alias too", aliasOf, [...names, ...three.map(aliasOf)], ["master3", fourth.name]],
+    ["its name, if the list has its address", undefined, [...names, ...addresses, fourth.address], [fourth.name]],
+    ["no kind that one of the others lacks", aliasOf, [...names.slice(1), ...addresses], [fourth.address]],
+    ["nothing if a domain covers the masters", undefined, [".example.com"], []],
+  ] as const)
+    it(title, async () => {
+      const stack = new Stack(installCluster({ masters: 3 })).configure({ masters: {} });
+      const declare = (host: NamedHost): Stack =>
+        stack.putLine(declaredAs?.(host) ?? host.name, { address: host.address }, "masters");
+      three.forEach(declare);
+      editEnv(stack, [0, 1, 2], () => `NO_PROXY=${listed.join()}\n`);
+      await quickUp(stack);
+      addMaster(stack.cluster, fourth);
+      await quickUp(declare(fourth));
+      for (const n of [0, 1, 2]) assert.deepEqual(noProxyList(envOf(stack, n), "NO_PROXY"), [...listed, ...gained]);
+      await assertNoUpdate(stack);
+    });
+});
+
+describe("a returning master's NO_PROXY", () => {
+  const adding = (item: string) => (text: string) => text.replace(".svc", `$&,${item}`);
+
+  it("gets what all remaining masters have gained, and not what only some have", async () => {
+    const stack = await adoptedStack();
+    const before = envOf(stack, 1);
+    await quickUp(stack.deleteLine(masterName(1)));
+    editEnv(stack, [0, 2, 3], adding("node-9.example.com,10.9.0.0/16"));
+    editEnv(stack, [0, 2], adding("node-8.example.com"));
+    await stack.putLine(masterName(1)).mustUp();
+    assert.equal(envOf(stack, 1), before.replace(/\n$/, ",node-9.example.com,10.9.0.0/16\n"));
+    await assertNoUpdate(stack);
+  });
+
+  it("keeps NO_PROXY and no_proxy apart", async () => {
+    const stack = await adoptedStack();
+    editEnv(stack, [0, 1, 2, 3], (text) => `${text}no_proxy=localhost\n`);
+    const before = envOf(stack, 1);
+    await quickUp(stack.deleteLine(masterName(1)));
+    editEnv(stack, [0, 2, 3], (text) => text.replace("no_proxy=localhost", "$&,node-9"));
+    await quickUp(stack.putLine(masterName(1)));
+    assert.equal(envOf(stack, 1), before.replace("no_proxy=localhost", "$&,node-9"));
+  });
+
+  it("is byte for byte as before if nothing has changed, even where the lists differed", async () => {
+    const stack = await adoptedStack();
+    editEnv(stack, [0, 2, 3], adding([0, 2, 3].map((n) => site.master(n).address).join()));
+    const all = (): string[] => [0, 1, 2, 3].map((n) => envOf(stack, n));
+    const before = all();
+    await quickUp(stack.deleteLine(masterName(1)));
+    await quickUp(stack.putLine(masterName(1)));
+    assert.deepEqual(all(), before);
+  });
+});

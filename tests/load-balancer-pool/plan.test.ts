@@ -219,13 +219,12 @@ describe("a line that a master which stays has lost", () => {
       ));
     it("nor of one that has all", () => assert.deepEqual(unrestorableLines(world, change, lb0, knownLines), []));
   });
-  it("a name that stands for another host now is told too", () => {
+  it("a line whose name now belongs to another host comes back under a free name, which is verified UP", () => {
     const taken = withMasterConfig(world, lb0, (text) => swap(text, "192.168.55.13:8443", "192.168.55.99:8443"));
-    assert.equal(stepOf(taken, change, lb0, knownLines), undefined);
-    assert.match(
-      unrestorableLines(taken, change, lb0, knownLines).join(),
-      /already has a server master2 at 192\.168\.55\.99:8443/,
-    );
+    const { edits, up } = planned(taken, change, lb0, knownLines);
+    assert.match(edits[0]?.after ?? "", /server +master4 192\.168\.55\.13:8443 check/);
+    assert.deepEqual(up.map(({ server }) => server).sort(), ["master0", "master1", "master3", "master4"]);
+    assert.deepEqual(unrestorableLines(taken, change, lb0, knownLines), []);
   });
 
   describe("what is remembered", () => {

@@ -484,12 +484,6 @@ describe("lines that come back", () => {
       knownLines,
       /^backend atomic-openshift-api is no longer in/,
     ],
-    [
-      "its name is another's now",
-      withMasterConfig(out, lb1, (text) => `${text}    server master3 10.0.0.1:8443\n`),
-      knownLines,
-      /already has a server master3/,
-    ],
   ];
   for (const [what, state, of, why] of refused)
     it(`not when ${what}, and says so`, () => {

@@ -21,6 +21,12 @@ export interface FormerSection {
   readonly present: readonly ConfigLine[];
 }
 
+/** A remembered server that its section lacks. If its old name is taken, `name` and `body` have a new one. */
+export interface LostServer extends ServerLine {
+  /** The line to write. */
+  readonly body: string;
+}
+
 /** A server line that comes back, and the line of the present file behind which it goes. */
 export interface RestoredLine {
   readonly server: ServerLine;
@@ -42,7 +48,7 @@ export function lineIdentity(line: ConfigLine): string {
  */
 export function placeLostServers(
   section: FormerSection,
-  missing: readonly ServerLine[],
+  missing: readonly LostServer[],
   text: readonly ConfigLine[],
   host: HostIdentity,
   keyOf: (line: ConfigLine) => string,
@@ -56,7 +62,7 @@ export function placeLostServers(
     if (!behind) return [];
     refuseConditional(behind, text[behind.number], server, host);
     stands[at] = behind;
-    return { server, behind, put: putBehind(text, behind, server.line.body) };
+    return { server, behind, put: putBehind(text, behind, server.body) };
   });
 }
 
@@ -77,9 +83,25 @@ function presentLines(
     if (!lost.has(line)) at++;
     if (gaps.has(line)) loose.add(at);
   }
-  const aligned = alignLines([...kept.map(lineIdentity), SECTION_END], [...present.map(keyOf), SECTION_END], loose);
+  const keys = present.map(keyByAddress(kept, keyOf));
+  const aligned = alignLines([...kept.map(lineIdentity), SECTION_END], [...keys, SECTION_END], loose);
   const positions = new Map(kept.map((line, at) => [line, aligned[at]]));
   return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
+}
+
+/** Playbooks renumber the servers, so a present server is the remembered one with its address, whatever its name. */
+function keyByAddress(
+  remembered: readonly ConfigLine[],
+  keyOf: (line: ConfigLine) => string,
+): (line: ConfigLine) => string {
+  const servers = groupBy(
+    remembered.filter(({ keyword }) => keyword === "server"),
+    ({ words }) => words[2],
+  );
+  return (line) => {
+    const [former, second] = (line.keyword === "server" ? servers.get(line.words[2]) : undefined) ?? [];
+    return former !== undefined && second === undefined ? lineIdentity(former) : keyOf(line);
+  };
 }
 
 /** The present line behind which former line `at` goes. */

@@ -90,7 +90,7 @@ function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly 
   const port = /:[^:\]]*$/.exec(server.address)?.[0] ?? "";
   return [
     body.slice(0, name?.start),
-    serverName(server.name, of, host, pool),
+    freeServerName(server.name, of, host, new Set(pool.map((other) => other.name))),
     body.slice(name?.end, address?.start),
     `${bracketed(host.addresses[0] ?? host.name)}${port}`,
     body.slice(address?.end, words.at(-1)?.end),
@@ -98,8 +98,12 @@ function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly 
 }
 
 /** The host's name where the model has its own, and otherwise the pool's next number. */
-function serverName(model: string, of: HostIdentity, host: HostIdentity, pool: readonly ServerLine[]): string {
-  const taken = new Set(pool.map(({ name }) => name));
+export function freeServerName(
+  model: string,
+  of: HostIdentity,
+  host: HostIdentity,
+  taken: ReadonlySet<string>,
+): string {
   const short = ({ name }: HostIdentity): string => name.split(".")[0] ?? name;
   const [, stem = "", digits = ""] = /^([\w.-]{0,99}?)(\d{1,6})$/.exec(model) ?? [];
   const own = model === of.name ? host.name : short(host);

@@ -9,14 +9,25 @@ import type { HaproxyConfig } from "./config.ts";
 import { type FilePlace, serverPlaceOf, withoutOurMark } from "./edit.ts";
 import {
   type FormerSection,
+  type LostServer,
   lineIdentity,
   mergeRestoredLines,
   placeLostServers,
   withLineEnds,
 } from "./former-places.ts";
 import { type ConfigLine, type ConfigSection, configLineAt } from "./lines.ts";
+import { freeServerName } from "./new-servers.ts";
 import { refuseUneditable } from "./refusals.ts";
-import { type ServerLine, bySection, lineLocation, sectionKey, serverLines, serversOfHost } from "./servers.ts";
+import {
+  type ServerLine,
+  bySection,
+  lineLocation,
+  optionsOf,
+  sectionKey,
+  serverLines,
+  serversOfHost,
+} from "./servers.ts";
+import { haproxyWords } from "./words.ts";
 
 /**
  * What is remembered of the sections in which the hosts have servers, so that lost lines can come back where they
@@ -46,9 +57,10 @@ export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly 
 /**
  * Puts a host's lost server lines back where they were among the lines of their section, with the line end of their
  * neighbours. A section that has the host already stays as it is. A line that is remembered only as a hash stays lost.
- * Where nothing comes back, the configuration is the object given.
- * @throws Refusal naming file, section and line, when the section is gone, when the server's name now stands for
- *   another host, or when the place is now between `.if` and `.endif`.
+ * A server whose name now belongs to another host gets the next free name. Where nothing comes back, the configuration
+ * is the object given.
+ * @throws Refusal naming file, section and line, when the section is gone, when another server has the line's `id` or
+ *   `cookie`, or when the place is now between `.if` and `.endif`.
  */
 export function restoreHostServers(
   config: HaproxyConfig,
@@ -107,24 +119,50 @@ function missingOf(
   { servers: former, present: [header] }: FormerSection,
   servers: ReadonlyMap<string, ServerLine[]>,
   host: HostIdentity,
-): ServerLine[] {
+): LostServer[] {
   const now = (header && servers.get(sectionKey(header.section))) ?? [];
   const present = serversOfHost(now, host);
   if (present.length >= former.length) return [];
   const ofHost = new Set(present);
-  const others = groupBy(
-    now.filter((entry) => !ofHost.has(entry)),
-    (entry) => entry.name,
-  );
-  return former.filter((server) => {
-    const taken = others.get(server.name)?.[0];
-    if (!taken) return !present.some((entry) => entry.name === server.name || entry.address === server.address);
+  const others = now.filter((entry) => !ofHost.has(entry));
+  const namesOfOthers = new Set(others.map(({ name }) => name));
+  const taken = new Set([...now, ...former].map(({ name }) => name));
+  return former
+    .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
+    .map((server) => {
+      const isRenamed = namesOfOthers.has(server.name);
+      // a cookie may be shared on purpose, but one that was numbered like the names now belongs to another host
+      refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
+      const { body } = server.line;
+      if (!isRenamed) return { ...server, body };
+      const name = freeServerName(server.name, host, host, taken);
+      taken.add(name);
+      const [, old] = haproxyWords(body).words;
+      return { ...server, name, body: body.slice(0, old?.start) + name + body.slice(old?.end) };
+    });
+}
+
+function refuseSharedOptions(
+  server: ServerLine,
+  others: readonly ServerLine[],
+  options: readonly string[],
+  host: HostIdentity,
+): void {
+  for (const option of options) {
+    const value = optionValue(server, option);
+    const other = value === undefined ? undefined : others.find((each) => optionValue(each, option) === value);
+    if (other === undefined) continue;
     throw new Refusal(
       "no-way-back",
-      `${lineLocation(taken.line)} already has a server ${taken.name} at ${taken.address}, which is not ${host.name}; ` +
-        `rename one of them, then put ${server.address} back by hand`,
+      `${lineLocation(other.line)} already has a server ${other.name} at ${other.address} with the \`${option}\` that ${host.name} had; ` +
+        `add a line for ${server.address} manually, with a name and \`${option}\` of its own`,
     );
-  });
+  }
+}
+
+function optionValue(server: ServerLine, option: string): string | undefined {
+  const options = optionsOf(server);
+  return options.includes(option) ? options[options.indexOf(option) + 1] : undefined;
 }
 
 function refuseGone({ path, servers: [first] }: FormerSection, host: HostIdentity): never {

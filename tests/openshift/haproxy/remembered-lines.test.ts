@@ -103,6 +103,11 @@ describe("restoreIn", () => {
       now: fileWithLines("backend api", "", "# next", "backend x"),
       after: fileWithLines("backend api", m(1), "", "# next", "backend x"),
     },
+    {
+      why: "its name is another host's",
+      now: backend(m(0), "  server m1 10.0.0.1:1", m(2)),
+      after: backend(m(0), m(1).replace("m1", "m3"), "  server m1 10.0.0.1:1", m(2)),
+    },
     { why: "the last line has no end", now: { path, text: `backend api\n${m(0)}` }, after: backend(m(0), m(1)) },
   ];
   for (const { why, now, after } of cases) {
@@ -212,11 +217,6 @@ describe("restoreIn", () => {
       message: /^backend api is no longer in \/etc\/haproxy\/haproxy\.cfg/,
     },
     {
-      why: "the name is another's",
-      now: backend(m(0), "  server m1 10.0.0.1:1"),
-      message: /^\/etc\/haproxy\/haproxy\.cfg line 3 \(backend api\) already has a server m1 at 10.0.0.1:1/,
-    },
-    {
       why: "the place is conditional",
       now: backend(".if 1", m(0), m(2), ".endif"),
       message: /haproxy\.cfg line 3 \(backend api\) stands between \.if and \.endif/,
@@ -227,6 +227,48 @@ describe("restoreIn", () => {
     it(`refuses when ${why}`, () =>
       assert.throws(() => restoreHostServers(configOf(now), knownLines, rememberedHost), refusal(message)));
   }
+
+  describe("in a pool that was renumbered", () => {
+    /** The servers at these last octets, numbered from 0. */
+    const numbered = (octets: readonly number[], options: (n: number) => string = () => ""): HaproxyConfig =>
+      configOf(backend(...octets.map((octet, n) => `  server m${n} 192.168.55.${octet}:8443${options(n)}`)));
+    const restore = (before: HaproxyConfig, now: HaproxyConfig) =>
+      restoreHostServers(now, knownLinesOf(before, [rememberedHost]), rememberedHost);
+
+    it("finds its neighbours by their addresses, and comes back only once", () => {
+      const before = numbered([10, 11, 12, 13, 14]);
+      const { config, restored } = restore(before, numbered([11, 13, 14]));
+      assert.deepEqual(
+        config.servers.map(({ name, machine }) => `${name} ${machine.slice(-2)}`),
+        ["m0 11", "m3 12", "m1 13", "m2 14"],
+      );
+      assert.deepEqual(restored, [{ file: path, section: "backend api", server: "m3", line: 3 }]);
+      assert.equal(restore(before, config).config, config);
+    });
+
+    it("gives two lines of the host different names", () => {
+      const { config } = restore(numbered([12, 12, 13, 14]), numbered([13, 14]));
+      assert.equal(new Set(config.servers.map(({ name }) => name)).size, 4);
+    });
+
+    for (const option of ["id", "cookie"])
+      it(`refuses when another server has its ${option}`, () => {
+        const options = (n: number): string => ` check ${option} ${n + 1}`;
+        assert.throws(
+          () => restore(numbered([11, 12, 13], options), numbered([11, 13], options)),
+          refusal(new RegExp(`line 3 .* server m1 at 192.168.55.13:8443 with the \`${option}\` that master-1\\S+ had`)),
+        );
+      });
+
+    it("keeps a cookie that no other server has", () => {
+      const before = numbered([11, 12, 13], (n) => ` cookie old${n}`);
+      const { config } = restore(
+        before,
+        numbered([11, 13], (n) => ` cookie new${n}`),
+      );
+      assert.equal(config.servers[1]?.line.body, "  server m2 192.168.55.12:8443 cookie old1");
+    });
+  });
 
   it("does not refuse behind an .endif, nor for what is no longer needed", () => {
     assert.equal(

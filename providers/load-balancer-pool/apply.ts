@@ -5,13 +5,15 @@ import { withWorkBeside } from "../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers } from "./apply-edit-and-reload.ts";
 import { awaitOthersUp, lookAtBalancer } from "./look.ts";
+import { serversNeedingOthers } from "./plan.ts";
 
 /** Drops servers: drains them where that is possible, then edits, loads and proves, or puts everything back. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
   // the plan's statistics may be a minute old
-  await awaitOthersUp(context, name, on.stats === undefined ? on : await lookAtBalancer(context, name), step.gone);
+  const now = on.stats === undefined ? on : await lookAtBalancer(context, name);
+  await awaitOthersUp(context, name, now, serversNeedingOthers(step));
   if (drain.length === 0)
     return withWorkBeside((begin) => {
       const loaded = () => begin(() => drainServers(context, name, on, { servers: [], peers, then: [] }));

@@ -46,6 +46,7 @@ import type { HaproxySettings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal, refusedAt, unlessRefused } from "../text/refusal.ts";
 import { adoptedServers, balancerWith } from "./adopted-servers.ts";
+import { dispensableSections } from "./emptied-pools.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -62,6 +63,8 @@ declare module "../change/step.ts" {
       /** Afterwards it must be without these, and have these UP. */
       readonly gone: readonly PoolServer[];
       readonly up: readonly PoolServer[];
+      /** Sections that lose their last server, as `lone-server` accepts. */
+      readonly emptied?: readonly string[];
     };
     "put-back": { readonly node: HostIdentity; readonly balancer: string };
   }
@@ -74,6 +77,10 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
   node: identityOf(master, change),
   title: `put ${master} back into the pools`,
 });
+
+/** The dropped servers that may go only while another server of their pool is UP. */
+export const serversNeedingOthers = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
+  gone.filter(({ section }) => !emptied.includes(section));
 
 /** The servers that stay must be UP. */
 export function serversNotUp(step: Step<"balance">, world: World): string | undefined {
@@ -171,7 +178,9 @@ function balanceSteps(
   facts: BalancerFacts,
   change: Change,
 ): Step[] {
-  const { config, dropped, peers, takesOut } = refusedAt(balancer, () => withoutLeavingServers(grown, facts, change));
+  const { config, dropped, peers, takesOut, emptied } = refusedAt(balancer, () =>
+    withoutLeavingServers(grown, facts, settings, change),
+  );
   const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
   const edits = editsBetween(facts, after);
   if (edits.length === 0 && !hasStaleServers(facts)) return [];
@@ -189,6 +198,7 @@ function balanceSteps(
       drain: canSetState(facts) ? dropped.map(serverOf) : [],
       peers,
       gone: dropped.map(serverOf),
+      ...(emptied.length > 0 && { emptied }),
       up: [...expectedUp(after, facts, change), ...serversBesideNodes(facts, change).flatMap(({ others }) => others)],
       commands: [
         ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
@@ -216,10 +226,12 @@ function titleOf(
 function withoutLeavingServers(
   before: HaproxyConfig,
   facts: BalancerFacts,
+  settings: HaproxySettings,
   change: Change,
-): { config: HaproxyConfig; dropped: PoolServer[]; peers: string[]; takesOut: string[] } {
+): { config: HaproxyConfig; dropped: PoolServer[]; peers: string[]; takesOut: string[]; emptied: readonly string[] } {
   refuseSharedNames(facts, change);
   refuseUnknownNames(facts, change);
+  const emptied = dispensableSections(before, facts, settings, change);
   let config = before;
   const dropped: PoolServer[] = [];
   const peers: string[] = [];
@@ -227,12 +239,12 @@ function withoutLeavingServers(
   for (const name of Object.keys(leavingAs(change, "master", "node"))) {
     const identity = identityAtBalancer(facts, name, change);
     peers.push(...peersOf(hostServerEntries(config, identity), identity));
-    const result = dropHostServers(config, identity, change.settings.acknowledge);
+    const result = dropHostServers(config, identity, change.settings.acknowledge, emptied);
     config = result.config;
     dropped.push(...result.dropped);
     if (result.dropped.length > 0) takesOut.push(name);
   }
-  return { config, dropped, peers, takesOut };
+  return { config, dropped, peers, takesOut, emptied };
 }
 
 function hasUnloadedEdit(world: World, balancer: string): boolean {

@@ -1,8 +1,11 @@
 /** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
+import { withLeavingNodes } from "../change/nodes.ts";
 import { isAtRest } from "../change/planner.ts";
 import type { Change, World } from "../change/world.ts";
+import { groupBy } from "../collections.ts";
 import { withAdoptedServers } from "../load-balancer-pool/adopted-servers.ts";
+import { dispensableSections } from "../load-balancer-pool/emptied-pools.ts";
 import { type Bind, bindInWords, bindsFor, isBoundAt } from "../openshift/haproxy/binds.ts";
 import type { FileEntry } from "../openshift/haproxy/edit.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
@@ -196,12 +199,34 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
   });
 }
 
+/** A pool that has only leaving hosts, and that `lone-server` may give up. */
+interface DispensablePool {
+  readonly balancer: string;
+  readonly section: string;
+  readonly risk: string;
+}
+
+export const dispensablePools = (world: World, change: Change): DispensablePool[] =>
+  Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
+    const settings = change.settings.loadBalancers[balancer];
+    if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
+    const sections = unlessRefused(() => dispensableSections(facts.config, facts, settings, withLeavingNodes(change)));
+    return (sections ?? []).map((section) => ({
+      balancer,
+      section,
+      risk: loneServerRisk(backendOf(section)),
+    }));
+  });
+
 /** The change with all lone servers accepted, so that other checks find what else stands against it. */
 export const acceptingLoneServers = (world: World, change: Change): Change => ({
   ...change,
   settings: {
     ...change.settings,
-    acknowledge: [...change.settings.acknowledge, ...loneServersIn(world, change).map(({ risk }) => risk)],
+    acknowledge: [
+      ...change.settings.acknowledge,
+      ...[...loneServersIn(world, change), ...dispensablePools(world, change)].map(({ risk }) => risk),
+    ],
   },
 });
 
@@ -225,3 +250,17 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
       .map(({ balancer, name, section }) => `${balancer}: ${section} answers nobody while the API of ${name} restarts`),
   };
 };
+
+/** Reports all pools at once: a plan stops at the first, and its `acknowledge` line would lack the others. */
+export function judgeDispensablePools(pools: readonly DispensablePool[], change: Change): Judgement {
+  return joinJudgements(
+    [...groupBy(pools, ({ section }) => section)].map(([section, some]) => {
+      const [{ risk }] = some;
+      const place = `${some.map(({ balancer }) => balancer).join(", ")}: ${escapeControls(section)}`;
+      if (change.settings.acknowledge.includes(risk))
+        return { notes: [`${place} is left without a server, as acknowledged`] };
+      const text = `${place} has only hosts that leave, and would have no server that takes traffic: add another server there first, or acknowledge \`${risk}\` if nobody needs it any more`;
+      return { refusals: [new Refusal("pool-emptied", text, { about: section, risks: [risk] })] };
+    }),
+  );
+}

@@ -1,10 +1,14 @@
 /** Steps that change a load balancer, with the product's own edits of haproxy.cfg. */
 import { afterReturn } from "../../providers/change/returns.ts";
 import type { Change } from "../../providers/change/world.ts";
+import { serversNeedingOthers } from "../../providers/load-balancer-pool/plan.ts";
+import { isServing } from "../../providers/openshift/haproxy/stats.ts";
 import {
   acknowledgedSections,
+  backendOf,
   canSetState,
   identityAtBalancer,
+  isRowOf,
   isServerUp,
   serviceEdits,
   switchableLines,
@@ -39,8 +43,15 @@ function setInService(scope: StepScope, balancer: string, master: string, inServ
 }
 
 export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "restart-master"> = {
-  balance: (scope, { host, edits, up }) => {
+  balance: (scope, step) => {
+    const { host, edits, up, gone } = step;
     const machine = scope.connect(host);
+    const rows = serverStatsOf(scope.cluster, machine);
+    const others = rows.filter((row) => isServing(row) && !gone.some((server) => isRowOf(row, server)));
+    const last = serversNeedingOthers(step).find(
+      (server) => isServerUp(rows, server) && !others.some(({ backend }) => backend === backendOf(server.section)),
+    );
+    if (last !== undefined) throw new Error(`${host}: ${last.server} is the only one of ${last.section}`);
     const before = textOf(machine, haproxyPath);
     for (const edit of edits) scope.replaceFile(machine, edit);
     scope.checkpoint();

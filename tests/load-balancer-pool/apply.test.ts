@@ -127,6 +127,13 @@ describe("a pool is never left without a server", () => {
     await editPools(host.context, planned(mastersDown(world, "master3")));
     assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
   });
+  it("a pool that is given up does not wait for another server", async () => {
+    const host = new WritingBalancer();
+    host.stats = csv(host.stats, "master3");
+    const step = planned(world);
+    await endOfWork(() => editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }));
+    assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+  });
   it("one that is DOWN itself takes nothing with it", async () => {
     const host = new WritingBalancer();
     host.stats = csv(host.stats);

@@ -43,6 +43,7 @@ export interface FileEntry extends ServerEntry {
  * file without such a line is the object given, as is a configuration without any. Source: OpenShift 3.11 Day Two
  * Operations Guide, "Decommissioning a master host".
  * @param accepted risks: a section that `lone-server:<its name>` is for may be left without a server
+ * @param dispensable titles of the sections for which that risk counts; default: all that only this host serves
  * @throws Refusal naming file, line and section, when a section would keep no server that takes traffic, when another
  *   line needs the server by name or leads to the host, or when the meaning of a line is not certain.
  */
@@ -50,11 +51,12 @@ export function dropHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
   accepted: readonly string[] = [],
+  dispensable?: readonly string[],
 ): { config: HaproxyConfig; dropped: FilePlace[] } {
   const { lines, servers } = config;
   const ofHost = serversOfHost(servers, host);
   refuseUneditable(ofHost, host);
-  refuseEmptied(servers, ofHost, host, accepted);
+  refuseEmptied(servers, ofHost, host, accepted, dispensable);
   refuseReferences(lines, servers, ofHost, host);
   refuseOtherRoutes(lines, ofHost, host);
   const edits = new Map(ofHost.map(({ line }) => [line, undefined]));

@@ -22,6 +22,7 @@ export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
 /**
  * No section loses its last server that takes traffic. A disabled, backup or weight-0 server does not count, nor does
  * a `server-template`, whose servers only DNS knows.
+ * @param dispensable titles of the sections that `lone-server` may give up; default: all that only this host serves
  * @throws Refusal naming the section, the first leaving line and what would be left.
  */
 export function refuseEmptied(
@@ -29,12 +30,14 @@ export function refuseEmptied(
   leaving: readonly ServerLine[],
   host: HostIdentity,
   accepted: readonly string[],
+  dispensable?: readonly string[],
 ): void {
   for (const { section, line, staying } of remainingServers(servers, leaving)) {
     if (staying.some((server) => takesTraffic(server) && !optionsOf(server).includes("backup"))) continue;
-    if (staying.length === 0 && accepted.includes(loneServerRisk(section.name))) continue;
+    const isDispensable = dispensable?.includes(section.title) ?? staying.length === 0;
+    const risks = isDispensable ? [loneServerRisk(section.name)] : [];
+    if (risks.some((risk) => accepted.includes(risk))) continue;
     const rest = staying.map((server) => `${server.name} (${server.disabled ? "disabled" : "backup or weight 0"})`);
-    const risks = staying.length === 0 ? [loneServerRisk(section.name)] : [];
     throw new Refusal(
       "pool-emptied",
       `${lineLocation(line)} is ${host.name}, and without it ${section.title} would have no server that takes traffic` +

@@ -13,6 +13,7 @@ import { type MasterFacts, runsEtcd } from "../../openshift/master/facts.ts";
 import { hostsInBrief } from "../../pages/outline.ts";
 import { escapeControls } from "../../text/quote.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
+import { dispensablePools, judgeDispensablePools } from "../load-balancers.ts";
 import { nodesCalledLike, ownNodeName } from "./known-nodes.ts";
 
 /** Each must answer, and be able to end its pods; a member of etcd there is told. */
@@ -78,18 +79,24 @@ function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Par
   return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
 }
 
-/** A pool in which a leaving node serves must keep a server that is UP. */
-export const checkPoolsOfNodes: PreflightCheck = (world, change) => ({
-  passing: Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+/**
+ * A pool in which a leaving node serves must keep a server that is UP. One that has only leaving hosts, nodes or
+ * masters, can be given up with `lone-server`.
+ */
+export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
+  const dispensable = dispensablePools(world, change);
+  const passing = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const pools = isReachable(facts) ? (unlessRefused(() => serversBesideNodes(facts, change)) ?? []) : [];
     return pools
       .filter(({ others }) => others.length === 0)
+      .filter(({ section }) => !dispensable.some((pool) => pool.balancer === balancer && pool.section === section))
       .map(({ section }) => {
         const text = `${balancer}: only hosts that leave are UP in ${escapeControls(section)}: first run a router on a host that stays, with a server line there`;
         return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
       });
-  }),
-});
+  });
+  return { ...judgeDispensablePools(dispensable, change), passing };
+};
 
 /** Clients may reach a router by DNS, or through a load balancer whose pools are not ours to edit. */
 export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, change) => {

@@ -1,0 +1,104 @@
+/** Pools that lose their last server, and pools that a playbook has renumbered. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { editHaproxies, site } from "../../simulator/model/install.ts";
+import { textOf } from "../../simulator/model/machine.ts";
+import { parseServers } from "../../simulator/model/parsed.ts";
+import { backendText, haproxyPath, serverLine } from "../../simulator/model/texts.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack } from "../../simulator/stack.ts";
+import { afterEachKill, assertNoUpdate, masterName, quickUp, refusalOfUp } from "./support.ts";
+
+const apiPool = "atomic-openshift-api";
+
+/** `name address` of a pool's servers, for each load balancer. */
+const serversIn = ({ cluster }: Stack, pool: string): string[][] =>
+  cluster.balancers.map((machine) =>
+    parseServers(textOf(machine, haproxyPath))
+      .filter(({ section }) => section === `backend ${pool}`)
+      .map(({ server, host }) => `${server} ${host}`),
+  );
+
+describe("a router shard's only host leaves", () => {
+  const [infra0, infra1] = [site.infra(0), site.infra(1)];
+
+  async function withShard(): Promise<Stack> {
+    const stack = await adoptedStack({ routers: 2 }, { retireNodes: true });
+    editHaproxies(stack.cluster, (text) => text + backendText("shard", [infra1], 443));
+    return stack.deleteLine(infra1.name);
+  }
+
+  it("is refused once for all load balancers, with `lone-server`", async () => {
+    const { reasons } = await (await withShard()).preflight();
+    assert.deepEqual(
+      reasons.map(({ code, risks }) => [code, risks]),
+      [["pool-emptied", ["lone-server:shard"]]],
+    );
+  });
+
+  it("leaves the pool empty once that is acknowledged, and the other pools with their servers", async () => {
+    const stack = (await withShard()).acknowledge("lone-server:shard");
+    assert.match((await stack.mustUp()).notes.join("\n"), /backend shard is left without a server/);
+    assert.deepEqual(serversIn(stack, "shard"), [[], []]);
+    assert.deepEqual(serversIn(stack, "router443")[0], [`infra-0 ${infra0.address}`]);
+    await assertNoUpdate(stack);
+  });
+
+  it("is finished after a kill", async () =>
+    afterEachKill((await withShard()).acknowledge("lone-server:shard"), async (stack) => {
+      await quickUp(stack);
+      assert.deepEqual(serversIn(stack, "shard"), [[], []]);
+    }));
+
+  it("does not give up a pool whose remaining server is DOWN", async () => {
+    const stack = (await withShard()).acknowledge("lone-server:shard");
+    editHaproxies(stack.cluster, (text) => text + serverLine(site.node(0), 443));
+    assert.match(await refusalOfUp(stack), /only hosts that leave are UP in backend shard/);
+  });
+});
+
+describe("`lone-server` does not empty the pool of the API", () => {
+  const otherPool = backendText("other", [0, 1, 2].map(site.master), 8443);
+
+  for (const [title, leaving, more] of [
+    ["a master", site.master(3), ""],
+    ["a master, although another pool has the other masters", site.master(3), otherPool],
+    ["a node", site.node(0), otherPool],
+  ] as const)
+    it(`whose only server is ${title}`, async () => {
+      const stack = await adoptedStack({}, { retireNodes: true });
+      // the pool has a new name, so no lost line is put back
+      editHaproxies(
+        stack.cluster,
+        (text) => text.replace(/(?: +server .*\n)+/, serverLine(leaving, 8443)).replaceAll(apiPool, "api") + more,
+      );
+      stack.cluster.machine(site.node(0).name).otherPorts.push(8443);
+      stack.deleteLine(leaving.name);
+      for (const risks of [[], ["lone-server:api"]]) {
+        const refusal = await refusalOfUp(stack.acknowledge(...risks));
+        assert.match(refusal, /backend api would have no server that takes traffic/);
+        assert.doesNotMatch(refusal, /lone-server/);
+      }
+    });
+});
+
+describe("a master returns after a playbook has renumbered the servers", () => {
+  for (const n of [0, 1, 2])
+    it(`master-${n} gets a free name at its old position`, async () => {
+      const stack = await adoptedStack();
+      await quickUp(stack.deleteLine(masterName(n)));
+      editHaproxies(stack.cluster, (text) => {
+        let next = 0;
+        return text.replaceAll(/ master\d /g, () => ` master${next++} `);
+      });
+      const { steps } = await stack.putLine(masterName(n)).mustUp();
+      const names = ["master0", "master1", "master2"].toSpliced(n, 0, "master3");
+      const pool = names.map((name, at) => `${name} ${site.master(at).address}`);
+      assert.deepEqual(serversIn(stack, apiPool), [pool, pool]);
+      const verified = steps.flatMap((step) =>
+        step.do === "balance" ? [step.up.map(({ server }) => server).sort()] : [],
+      );
+      assert.deepEqual(verified, [names.toSorted(), names.toSorted()]);
+      await assertNoUpdate(stack);
+    });
+});

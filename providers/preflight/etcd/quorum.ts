@@ -16,7 +16,7 @@ import { isReachable } from "../../openshift/host/facts.ts";
 import { isEtcdApart } from "../../openshift/host/roles.ts";
 import { Refusal, unlessRefused } from "../../text/refusal.ts";
 import { asRepaired } from "../broken-hosts.ts";
-import { membersReported } from "../list-of-masters/undeclared-masters.ts";
+import { membersOfferedAsGone, membersReported } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
   const view = stayingEtcd(world, change);
@@ -31,9 +31,10 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
         { about: `${alarm.memberId} ${alarm.alarm}` },
       ),
   );
+  const ifGone = refuseCountIfGone(observed, membersOfferedAsGone(world, change, before), change);
   if (nobodyLeaves(change)) {
     const notes = [toleranceInWords(quorumState(observed))];
-    return { refusals: alarms, notes, routine: notes };
+    return { refusals: [...alarms, ...ifGone], notes, routine: notes };
   }
   const reported = membersReported(world, change, before);
   // other checks report what is wrong with staying hosts and undeclared members
@@ -62,7 +63,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   const { removals } = decideRemovals(removalQuestion(observed, change));
   const routine = [toleranceInWords(now, stay), ...removals.map(removalInWords)];
   return {
-    refusals: [...lost, ...(decision.reasons.length > 0 ? [] : alarms), ...decision.reasons, ...left],
+    refusals: [...lost, ...(decision.reasons.length > 0 ? [] : alarms), ...decision.reasons, ...left, ...ifGone],
     routine,
     notes: [
       ...routine,
@@ -70,6 +71,15 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     ],
   };
 };
+
+/** The `acknowledge` line that offers `host-gone` for undeclared masters must also have the risks of their removal. */
+function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly string[], change: Change): Refusal[] {
+  if (gone.length === 0) return [];
+  const left = observed.filter(({ id, name }) => !gone.includes(id) && !isLeaving(name, change));
+  return refuseMemberCount(left.length, change.settings.acknowledge).map(
+    ({ code, message, risks }) => new Refusal(code, `with \`host-gone\`, ${message}`, { risks }),
+  );
+}
 
 /** Where etcd runs apart, a master without a trace of it never had a member; nor had a dead one, if no other has. */
 const hadMember = (world: World, change: Change, name: string): boolean => {

@@ -52,12 +52,17 @@ export const membersReported = (world: World, change: Change, before: HostAddres
           .filter(({ says }) => says === "refused")
           .map(({ undeclared }) => undeclared)
       : unknownMasters(world, change, before).filter((undeclared) => retiredNameOf(undeclared, change) !== undefined);
-  return new Set(
-    reported.flatMap(({ sightings }) =>
-      sightings.filter(({ place }) => place === "member").map(({ detail }) => detail),
-    ),
-  );
+  return new Set(reported.flatMap(memberIdsOf));
 };
+
+const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
+  sightings.filter(({ place }) => place === "member").map(({ detail }) => detail);
+
+/** Ids of the undeclared members that are removed once the `host-gone` that this check offers is acknowledged. */
+export const membersOfferedAsGone = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
+  (before === undefined ? judgeUndeclared(world, change) : [])
+    .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
+    .flatMap(({ undeclared }) => memberIdsOf(undeclared));
 
 /** Masters that the cluster names and neither configuration nor state has; for a retired one, a member is enough. */
 const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>

@@ -1,5 +1,6 @@
 /** A Pulumi stack on a simulated cluster. A story edits its configuration, changes the cluster, and runs `up`. */
 import type { Step } from "../providers/change/step.ts";
+import type { Probes } from "../providers/lifecycle/probes.ts";
 import { type Settings, checkSettings } from "../providers/settings.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { type HostEntry, type HostList, type StackConfig, configFor, hostLists, linesOf, listsFor } from "./config.ts";
@@ -21,6 +22,8 @@ export interface UpOptions {
   readonly targets?: readonly string[] | undefined;
   /** Resources that run at the same time are started in the opposite order. */
   readonly reversed?: boolean;
+  /** Replaces probes, to report facts that the model does not have. */
+  readonly probes?: ((simulated: Probes) => Partial<Probes>) | undefined;
 }
 
 export interface Run extends Pick<PassResult, "notes" | "refusal" | "reasons" | "error" | "updated"> {
@@ -161,7 +164,8 @@ export class Stack {
     if (settings instanceof Refusal) return refusedRun(settings);
     const auditor = new Auditor(this.cluster, this.config, this.#histories);
     const interrupter = new Interrupter(options.stop, (step) => changesCluster(step) && auditor.afterEffect(step));
-    const driver = simulatedDriver(this.cluster, interrupter);
+    const simulated = simulatedDriver(this.cluster, interrupter);
+    const driver = { ...simulated, probes: { ...simulated.probes, ...options.probes?.(simulated.probes) } };
     const state = await refreshState(this.state, driver);
     const pass = (isPreview: boolean): Promise<PassResult> =>
       runPass(state, settings, driver, { ...options, isPreview, isKilled: () => interrupter.isKilled });

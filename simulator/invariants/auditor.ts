@@ -157,6 +157,10 @@ export class Auditor {
       isNeeded: watched.needs(kind),
       hasMember: watched.parts.has("member"),
       isRetired: watched.isRetired,
+      isUndeclaredAndGone:
+        watched.declared.length === 0 &&
+        !watched.machine.powered &&
+        this.#config.acknowledge.includes(`host-gone:${watched.machine.name}`),
       isChangeOpen: this.#watched.some(({ history }) => history.isChanging),
     };
     return Object.values(exceptions).some((applies) => applies(effect));

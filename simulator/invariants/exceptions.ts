@@ -12,6 +12,8 @@ interface Effect {
   readonly hasMember: boolean;
   /** A retirement has removed its member or its line in [masters], and no return has finished since. */
   readonly isRetired: boolean;
+  /** It has no line, it is off, and `host-gone` is acknowledged for it. */
+  readonly isUndeclaredAndGone: boolean;
   /** The lines of some host have changed since the last successful `up`. */
   readonly isChangeOpen: boolean;
 }
@@ -37,6 +39,7 @@ export const allowedLosses: Exceptions = {
     hasMember,
     isNeeded,
   }) => kind === "etcd" && isNeeded && !hasMember,
+  "an undeclared master that is acknowledged as gone is retired": ({ isUndeclaredAndGone }) => isUndeclaredAndGone,
   "a master that was retired with `host-gone` and has booted since is stopped before it returns": ({
     kind,
     isRetired,

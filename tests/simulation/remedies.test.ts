@@ -1,0 +1,327 @@
+/** Every refusal that offers an `acknowledge` line is passed by pasting that line, once. */
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import ts from "typescript";
+import { parse } from "yaml";
+import { z } from "zod";
+import { mapValues } from "../../providers/collections.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { settingsSchema } from "../../providers/settings.ts";
+import type { RefusalCode } from "../../providers/text/refusal-codes.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { addMaster, editHaproxies, installCluster, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
+import { appPod } from "../../simulator/model/workloads.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { asFormat2 } from "../../simulator/released-state.ts";
+import { Stack, type UpOptions } from "../../simulator/stack.ts";
+import { beforeArrival, withFinishedFiles } from "../ledger/stories.ts";
+import { etcdName, masterName, nodeName, quickUp } from "./support.ts";
+
+interface Scenario {
+  /** The codes of the reasons that offer a risk. */
+  readonly codes: readonly RefusalCode[];
+  /** The risks that the line adds, without what follows their first colon. */
+  readonly risks: readonly string[];
+  /** A stack whose next `up` is refused. */
+  readonly provoke: () => Promise<Stack>;
+  readonly probes?: UpOptions["probes"];
+}
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+const [node0, lb1] = [nodeName(0), site.balancer(1).name];
+
+const withNodes = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true });
+const withEtcdApart = (members: number): Promise<Stack> =>
+  adoptedStack({ members: Array.from({ length: members }, (_, n) => site.etcd(n)) });
+
+function powerOff(stack: Stack, name: string): Stack {
+  setPower(stack.cluster, stack.cluster.machine(name), false);
+  return stack;
+}
+
+function withPool(stack: Stack, name: string, hosts: readonly NamedHost[], port: number): Stack {
+  for (const host of hosts) stack.cluster.machine(host.name).otherPorts.push(...(port === 8443 ? [] : [port]));
+  editHaproxies(stack.cluster, (text) => text + backendText(name, hosts, port));
+  return stack;
+}
+
+function withNewMachineId(stack: Stack, name: string): Stack {
+  stack.cluster.machine(name).id = stack.cluster.newId();
+  return stack;
+}
+
+function withBarePod(stack: Stack, name: string): Stack {
+  stack.cluster.pods.push(appPod("debug", name, { owner: "", controller: "" }));
+  return stack;
+}
+
+/** The model's pods have no volumes. */
+const withLocalData: UpOptions["probes"] = (simulated) => ({
+  cluster: async (...asked) => {
+    const facts = await simulated.cluster(...asked);
+    if (!isReachable(facts)) return facts;
+    return { ...facts, pods: mapValues(facts.pods, (pods) => pods.map((pod) => ({ ...pod, localData: true }))) };
+  },
+});
+
+const scenarios: Readonly<Record<string, Scenario>> = {
+  "three masters become two": {
+    codes: ["below-three-masters", "even-members"],
+    risks: ["below-three-masters", "even-members"],
+    provoke: async () => (await adoptedStack({ masters: 3 })).deleteLine(m2),
+  },
+  "two masters are left, and etcd has hosts of its own": {
+    codes: ["below-three-masters"],
+    risks: ["below-three-masters"],
+    provoke: async () => (await withEtcdApart(3)).deleteLine(m2).deleteLine(m3),
+  },
+  "a second member joins": {
+    codes: ["second-member"],
+    risks: ["second-member"],
+    provoke: async () => {
+      const stack = await adoptedStack({ members: [0, 1].map(site.master) });
+      await quickUp(stack.acknowledge("below-three-masters").putLine(m1, { etcd: false }));
+      return stack.putLine(m1);
+    },
+  },
+  "a remaining host of etcd is off": {
+    codes: ["host-unreachable"],
+    risks: ["member-down"],
+    provoke: async () => powerOff(await withEtcdApart(3), etcdName(2)).deleteLine(m3),
+  },
+  "a remaining member is unhealthy": {
+    codes: ["member-ill"],
+    risks: ["member-down"],
+    provoke: async () => {
+      const stack = await withEtcdApart(3);
+      stack.cluster.machine(etcdName(2)).etcdFault = "unhealthy";
+      return stack.deleteLine(m3);
+    },
+  },
+  "the member of a remaining master is unhealthy": {
+    codes: ["member-ill"],
+    risks: ["member-down"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      stack.cluster.machine(m1).etcdFault = "unhealthy";
+      return stack.deleteLine(m3);
+    },
+  },
+  "one of three masters is off and leaves": {
+    codes: ["below-three-masters", "even-members", "leaving-unreachable"],
+    risks: ["below-three-masters", "even-members", "host-gone"],
+    provoke: async () => powerOff(await adoptedStack({ masters: 3 }), m2).deleteLine(m2),
+  },
+  "a leaving host of etcd is off": {
+    codes: ["leaving-unreachable"],
+    risks: ["host-gone"],
+    provoke: async () => powerOff(await withEtcdApart(4), etcdName(3)).deleteLine(etcdName(3)),
+  },
+  "a leaving node is off": {
+    codes: ["leaving-unreachable"],
+    risks: ["host-gone"],
+    provoke: async () => powerOff(await withNodes(), node0).deleteLine(node0),
+  },
+  "an undeclared master is off": {
+    codes: ["undeclared-unreachable"],
+    risks: ["host-gone"],
+    provoke: () => Promise.resolve(powerOff(new Stack(installCluster()), m3).deleteLine(m3)),
+  },
+  "an undeclared master is off, and two are left": {
+    codes: ["undeclared-unreachable", "below-three-masters", "even-members"],
+    risks: ["host-gone", "below-three-masters", "even-members"],
+    provoke: () => Promise.resolve(powerOff(new Stack(installCluster({ masters: 3 })), m2).deleteLine(m2)),
+  },
+  "the holder of the CAs is off, and no archive has them": {
+    codes: ["leaving-unreachable", "authority-lost"],
+    risks: ["host-gone", "authority-lost"],
+    provoke: async () => {
+      const stack = powerOff(await adoptedStack(), m0);
+      stack.cluster.archives = [];
+      return stack.deleteLine(m0);
+    },
+  },
+  "a leaving master has a pod without a controller": {
+    codes: ["bare-pods"],
+    risks: ["evict-bare-pods"],
+    provoke: async () => withBarePod(await adoptedStack(), m3).deleteLine(m3),
+  },
+  "a leaving node has a pod with local data": {
+    codes: ["local-data"],
+    risks: ["local-data"],
+    provoke: async () => (await withNodes()).deleteLine(node0),
+    probes: withLocalData,
+  },
+  "a load balancer is another machine": {
+    codes: ["machine-changed"],
+    risks: ["machine-changed"],
+    provoke: async () => withNewMachineId(await adoptedStack(), lb1),
+  },
+  "a load balancer is another machine for the second time": {
+    codes: ["machine-changed"],
+    risks: ["machine-changed"],
+    provoke: async () => {
+      const stack = withNewMachineId(await adoptedStack(), lb1);
+      await quickUp(stack.acknowledge(`machine-changed:${lb1}`));
+      return withNewMachineId(stack, lb1);
+    },
+  },
+  "a master was reinstalled by openshift-ansible, and another leaves": {
+    codes: ["machine-changed", "member-changed"],
+    risks: ["machine-changed", "member-changed"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      addMaster(stack.cluster, site.master(2), { everywhere: true });
+      return stack.deleteLine(m3);
+    },
+  },
+  "a master is an empty machine": {
+    codes: ["machine-empty"],
+    risks: ["machine-changed"],
+    provoke: async () => {
+      const stack = await adoptedStack({ masters: 3 });
+      reinstall(stack.cluster, site.master(2));
+      return stack;
+    },
+  },
+  "a returning master is an empty machine": {
+    codes: ["machine-empty"],
+    risks: ["machine-changed"],
+    provoke: async () => {
+      const stack = await beforeArrival("return");
+      reinstall(stack.cluster, site.master(3));
+      return stack;
+    },
+  },
+  "an earlier release was killed in a return": {
+    codes: ["operation-unclear"],
+    risks: ["resume"],
+    provoke: async () => {
+      const stack = await beforeArrival("return");
+      await quickUp(stack, killAt("join-member"));
+      stack.state = asFormat2(stack.state);
+      stack.cluster.journal = {};
+      return withFinishedFiles(stack);
+    },
+  },
+  "a load balancer's line is deleted together with a master's": {
+    codes: ["balancer-forgotten"],
+    risks: ["balancer-forgotten"],
+    provoke: async () => (await adoptedStack()).deleteLine(lb1).deleteLine(m3),
+  },
+  "one master is left in a pool": {
+    codes: ["server-line-needed"],
+    risks: ["lone-server"],
+    provoke: async () => withPool(await adoptedStack(), "site-a", [0, 3].map(site.master), 8443).deleteLine(m3),
+  },
+  "a leaving master has two pools of its own": {
+    codes: ["pool-emptied"],
+    risks: ["lone-server"],
+    provoke: async () => {
+      const stack = withPool(await adoptedStack(), "Master_3.api", [site.master(3)], 8443);
+      return withPool(stack, "metrics:9100", [site.master(3)], 9100).deleteLine(m3);
+    },
+  },
+  "both nodes of a pool leave, and one is its backup": {
+    codes: ["pool-emptied"],
+    risks: ["lone-server"],
+    provoke: async () => {
+      const stack = withPool(await withNodes(), "shard", [0, 1].map(site.node), 443);
+      editHaproxies(stack.cluster, (text) => text.replace(/check\n$/, "check backup\n"));
+      return stack.deleteLine(node0).deleteLine(nodeName(1));
+    },
+  },
+  "a leaving node has two pools of its own": {
+    codes: ["pool-emptied"],
+    risks: ["lone-server"],
+    provoke: async () => {
+      const stack = withPool(await withNodes(), "shard80", [site.node(0)], 80);
+      return withPool(stack, "shard443", [site.node(0)], 443).deleteLine(node0);
+    },
+  },
+};
+
+/** Risks that have no scenario yet, each with the code of its refusal. */
+const withoutScenario: Readonly<Record<string, RefusalCode>> = {
+  "lost-replicas": "replicas-stored",
+  "no-host-left": "no-host-left",
+};
+
+const sortedSet = (words: readonly string[]): string[] => [...new Set(words)].sort();
+
+/** The value of the refusal's `acknowledge` line, read as Pulumi reads it below `config:`. */
+function offeredRisks(refusal: string): string[] {
+  const lines = refusal.split("\n").filter((line) => /^\s*openshift-masters:acknowledge:/.test(line));
+  assert.equal(lines.length, 1, refusal);
+  const file: unknown = parse(`config:\n  openshift-masters:retireNodes: true\n${lines.join("")}\n`);
+  const schema = z.object({ config: z.object({ "openshift-masters:acknowledge": z.array(z.string()) }) });
+  return schema.parse(file).config["openshift-masters:acknowledge"];
+}
+
+describe("the `acknowledge` line of a refusal lets the next `up` succeed", () => {
+  for (const [title, { codes, risks, provoke, probes }] of Object.entries(scenarios))
+    it(title, async () => {
+      const stack = await provoke();
+      const { refusal, reasons } = await stack.up({ probes });
+      const offered = offeredRisks(refusal);
+      const added = offered.filter((risk) => !stack.config.acknowledge.includes(risk));
+      await stack.acknowledge(...offered).mustUp({ probes });
+      const offering = reasons.filter((reason) => reason.risks.length > 0);
+      assert.deepEqual(sortedSet(offering.map(({ code }) => code)), sortedSet(codes));
+      assert.deepEqual(sortedSet(added.map((risk) => risk.replace(/:.*/, ""))), sortedSet(risks));
+    });
+});
+
+/** The files that pass `risks` with a code that is not a literal, and the codes that get risks there. */
+const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
+  "etcd-membership/join-objections.ts": ["second-member"],
+  "openshift/etcd/quorum.ts": ["below-three-masters", "even-members"],
+  "preflight/certificate-authorities.ts": ["authority-lost"],
+  "preflight/drain.ts": ["bare-pods", "local-data"],
+  "preflight/etcd/quorum.ts": ["below-three-masters", "even-members"],
+  "preflight/list-of-masters/undeclared/verdicts.ts": ["undeclared-unreachable"],
+  "preflight/reaching-the-hosts/changed-hosts.ts": ["machine-changed", "member-changed"],
+  // `at` and `ofAll` only pass on the risks of other refusals
+  "text/refusal.ts": [],
+};
+
+/** The codes of every `new Refusal` in a file of providers/ that is given `risks`. */
+function codesWithRisks(file: string, text: string): string[] {
+  const codes: string[] = [];
+  const visit = (node: ts.Node): void => {
+    const isRefusal = ts.isNewExpression(node) && node.expression.getText() === "Refusal";
+    const [code, , facts] = isRefusal ? (node.arguments ?? []) : [];
+    if (code !== undefined && /\brisks\b/.test(facts?.getText() ?? ""))
+      codes.push(
+        ...(ts.isStringLiteral(code)
+          ? [code.text]
+          : (computedCodes[file] ?? assert.fail(`add ${file} to computedCodes`))),
+      );
+    ts.forEachChild(node, visit);
+  };
+  if (text.includes("risks")) visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+  return codes;
+}
+
+describe("the scenarios are complete", () => {
+  const all = Object.values(scenarios);
+
+  it("every risk of the configuration has one", () => {
+    const { pattern = "" } = z.toJSONSchema(settingsSchema.shape.acknowledge.unwrap().element);
+    const names = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
+    const covered = [...all.flatMap(({ risks }) => risks), ...Object.keys(withoutScenario)];
+    assert.deepEqual(sortedSet(covered), sortedSet(names));
+  });
+
+  it("every refusal code that offers a risk has one", () => {
+    const cwd = join(import.meta.dirname, "../../providers");
+    const offering = globSync("**/*.ts", { cwd }).flatMap((file) =>
+      codesWithRisks(file, readFileSync(join(cwd, file), "utf8")),
+    );
+    const covered = [...all.flatMap(({ codes }) => codes), ...Object.values(withoutScenario)];
+    assert.deepEqual(sortedSet(covered), sortedSet(offering));
+  });
+});

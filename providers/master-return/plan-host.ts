@@ -117,7 +117,7 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
     ...step(ownMasterConfig(name, world), "today's etcdClientInfo.urls and masterCount", (text) =>
       withCurrentClientUrls(text, lists),
     ),
-    ...step(facts.files.masterEnv, "today's masters in NO_PROXY", (text) => withCurrentNoProxy(text, lists)),
+    ...step(facts.files.masterEnv, "the current hosts in NO_PROXY", (text) => withCurrentNoProxy(text, lists)),
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
   // a master that was retired while it was dead has started with its old lists

@@ -2,7 +2,7 @@
 import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts } from "../text/refusal.ts";
 import { countedNoun } from "./layout.ts";
 
-/** The most reasons that are shown; with many hosts one cause may give hundreds. */
+/** The most reasons that are shown; with many hosts one cause may give hundreds. Any with a risk is shown too. */
 const mostReasons = 12;
 
 /**
@@ -10,9 +10,10 @@ const mostReasons = 12;
  * @param acknowledged risks that the configuration accepts already
  */
 export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
-  const shown = reasons.slice(0, mostReasons);
-  const more =
-    reasons.length > mostReasons ? [`  … and ${countedNoun(reasons.length - mostReasons, "more reason")}`] : [];
+  // the line to paste must be complete, and must not accept what the page does not show
+  const shown = reasons.filter(({ risks }, at) => at < mostReasons || risks.length > 0);
+  const hidden = reasons.length - shown.length;
+  const more = hidden > 0 ? [`  … and ${countedNoun(hidden, "more reason")}`] : [];
   const [only = ""] = refusalTexts(shown);
   const page =
     reasons.length === 1

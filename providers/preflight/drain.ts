@@ -25,11 +25,11 @@ export const checkDrains: PreflightCheck = (world, change) => {
   // a blocked node does not hold up the drains of the others
   const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
   const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): Judgement[] => {
-    // a host that should answer and does not is refused already
-    if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [];
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const moves = pods.filter(isEvictable);
     const risks = { refusals: refuseRiskyPods(name, moves, change.settings.acknowledge), passing: [], notes: [] };
+    // such a host is refused already; its risks belong in the same `acknowledge` line as `host-gone`
+    if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [risks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletes = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
     if ((moves.length === 0 && !deletes) || isBeyondDraining(name, world, change)) return [risks];

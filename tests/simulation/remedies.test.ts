@@ -7,13 +7,13 @@ import ts from "typescript";
 import { parse } from "yaml";
 import { z } from "zod";
 import { mapValues } from "../../providers/collections.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { type Unknown, isReachable } from "../../providers/openshift/host/facts.ts";
 import { settingsSchema } from "../../providers/settings.ts";
 import type { RefusalCode } from "../../providers/text/refusal-codes.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { addMaster, editHaproxies, installCluster, reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
-import { appPod } from "../../simulator/model/workloads.ts";
+import { appPod, nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFormat2 } from "../../simulator/released-state.ts";
 import { Stack, type UpOptions } from "../../simulator/stack.ts";
@@ -58,7 +58,9 @@ function withBarePod(stack: Stack, name: string): Stack {
   return stack;
 }
 
-/** The model's pods have no volumes. */
+const denied = (): Promise<Unknown> => Promise.resolve({ unknown: "denied" });
+
+/** The model's pods have no `emptyDir`. */
 const withLocalData: UpOptions["probes"] = (simulated) => ({
   cluster: async (...asked) => {
     const facts = await simulated.cluster(...asked);
@@ -242,12 +244,54 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return withPool(stack, "shard443", [site.node(0)], 443).deleteLine(node0);
     },
   },
-};
-
-/** Risks that have no scenario yet, each with the code of its refusal. */
-const withoutScenario: Readonly<Record<string, RefusalCode>> = {
-  "lost-replicas": "replicas-stored",
-  "no-host-left": "no-host-left",
+  "a leaving node is off, and had a pod without a controller": {
+    codes: ["leaving-unreachable", "bare-pods"],
+    risks: ["host-gone", "evict-bare-pods"],
+    provoke: async () => powerOff(withBarePod(await withNodes(), node0), node0).deleteLine(node0),
+  },
+  "more nodes serve volumes than a page has reasons": {
+    codes: ["replicas-stored"],
+    risks: ["lost-replicas"],
+    provoke: async () => {
+      const stack = await adoptedStack({ nodes: 14 }, { retireNodes: true });
+      const names = Array.from({ length: 13 }, (_, n) => nodeName(n));
+      stack.cluster.volumes = names.map((name, n) => nfsVolume(`pv-${n}`, name));
+      return names.reduce((now, name) => now.deleteLine(name), stack);
+    },
+  },
+  "a master hosts a project's only egress IP": {
+    codes: ["egress-lost"],
+    risks: ["egress-lost"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      stack.cluster.projects = [{ name: "billing", egressIPs: ["192.168.55.200"] }];
+      stack.cluster.node(m3).egress = { egressIPs: ["192.168.55.200"], egressCIDRs: [] };
+      return stack.deleteLine(m3);
+    },
+  },
+  "volumes and egress IPs cannot be listed": {
+    codes: ["volumes-unanswered", "egress-unanswered"],
+    risks: ["lost-replicas", "egress-lost"],
+    provoke: async () => (await adoptedStack()).deleteLine(m3),
+    probes: () => ({ storage: denied, egress: denied }),
+  },
+  "a master runs a pod with nodeName in its template": {
+    codes: ["pod-pinned"],
+    risks: ["no-host-left"],
+    provoke: async () => {
+      const stack = await adoptedStack();
+      stack.cluster.pods.push(appPod("licences", m3, { pinned: true }));
+      return stack.deleteLine(m3);
+    },
+  },
+  "all hosts of the router leave": {
+    codes: ["no-host-left", "pool-emptied"],
+    risks: ["no-host-left", "lone-server"],
+    provoke: async () => {
+      const stack = await adoptedStack({ routers: 2 }, { retireNodes: true });
+      return stack.deleteLine(site.infra(0).name).deleteLine(site.infra(1).name);
+    },
+  },
 };
 
 const sortedSet = (words: readonly string[]): string[] => [...new Set(words)].sort();
@@ -280,6 +324,14 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
   "etcd-membership/join-objections.ts": ["second-member"],
   "openshift/etcd/quorum.ts": ["below-three-masters", "even-members"],
   "preflight/certificate-authorities.ts": ["authority-lost"],
+  "preflight/dependents.ts": [
+    "replicas-stored",
+    "volumes-unanswered",
+    "egress-lost",
+    "egress-unanswered",
+    "no-host-left",
+    "pod-pinned",
+  ],
   "preflight/drain.ts": ["bare-pods", "local-data"],
   "preflight/etcd/quorum.ts": ["below-three-masters", "even-members"],
   "preflight/list-of-masters/undeclared/verdicts.ts": ["undeclared-unreachable"],
@@ -312,8 +364,7 @@ describe("the scenarios are complete", () => {
   it("every risk of the configuration has one", () => {
     const { pattern = "" } = z.toJSONSchema(settingsSchema.shape.acknowledge.unwrap().element);
     const names = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
-    const covered = [...all.flatMap(({ risks }) => risks), ...Object.keys(withoutScenario)];
-    assert.deepEqual(sortedSet(covered), sortedSet(names));
+    assert.deepEqual(sortedSet(all.flatMap(({ risks }) => risks)), sortedSet(names));
   });
 
   it("every refusal code that offers a risk has one", () => {
@@ -321,7 +372,6 @@ describe("the scenarios are complete", () => {
     const offering = globSync("**/*.ts", { cwd }).flatMap((file) =>
       codesWithRisks(file, readFileSync(join(cwd, file), "utf8")),
     );
-    const covered = [...all.flatMap(({ codes }) => codes), ...Object.values(withoutScenario)];
-    assert.deepEqual(sortedSet(covered), sortedSet(offering));
+    assert.deepEqual(sortedSet(all.flatMap(({ codes }) => codes)), sortedSet(offering));
   });
 });

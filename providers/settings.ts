@@ -1,6 +1,6 @@
 /** The stack's configuration and its checks. The keys' names never change: they are the administrator's interface. */
 import { z } from "zod";
-import { filterKeys, mapValues } from "./collections.ts";
+import { filterKeys, mapValues, ownValue } from "./collections.ts";
 import { canonicalAddress } from "./openshift/host/addresses.ts";
 import type { HostAddresses } from "./openshift/host/facts.ts";
 import {
@@ -290,7 +290,12 @@ export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings 
   const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set, etcd: withoutEmptyHosts(set["etcd"]) };
   const result = settingsSchema.safeParse(given);
   const wrong = result.success
-    ? [...duplicates(result.data), ...incomplete(result.data), ...otherAddress(result.data)]
+    ? [
+        ...duplicates(result.data),
+        ...differentLogIns(result.data),
+        ...incomplete(result.data),
+        ...otherAddress(result.data),
+      ]
     : result.error.issues.flatMap((issue) => complaint(issue, given));
   if (!result.success || wrong.length > 0)
     throw new Refusal(
@@ -344,39 +349,53 @@ function shownValue(value: unknown): string {
   return json.length > 80 ? `${json.slice(0, 80)}…` : json;
 }
 
+type HostLines = Settings["nodes"];
+
+const sharedHostHint = ". For haproxy on a master or a node, use the same name and address in both lines";
+
 function duplicates(settings: Settings): string[] {
   const places = new Map<string, string>();
   const wrong: string[] = [];
-  for (const [group, hosts] of [
-    ...(["masters", "loadBalancers", "nodes"] as const).map((key) => [key, settings[key]] as const),
-    // etcd may run on a host that is a node or a load balancer besides
-    ["etcd.hosts", declaredOnlyForEtcd(settings.etcd.hosts, { ...settings.nodes, ...settings.loadBalancers })] as const,
-  ])
-    for (const [name, entry] of Object.entries<object>(hosts)) {
-      if (!("address" in entry)) continue;
+  const { masters, nodes } = settings;
+  // haproxy may run on a master or a node, and etcd on a node or a load balancer
+  const loadBalancers = notDeclaredIn(haproxiesIn(settings), { ...nodes, ...masters });
+  const etcdHosts = notDeclaredIn(settings.etcd.hosts, { ...nodes, ...loadBalancers });
+  for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
+    for (const [name, { address, sshAddress = address }] of Object.entries<HostLines[string]>(hosts)) {
       const here = `openshift-masters:${group}.${name}`;
-      const { address, sshAddress = address } = entry as { address: string; sshAddress?: string };
       for (const taken of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
         const other = places.get(taken);
         if (other === undefined) places.set(taken, here);
         else
           wrong.push(
-            `${here}: ${taken.startsWith("name ") ? "the name" : `the address ${taken}`} is already that of ${other}; every host needs its own`,
+            `${here}: ${taken.startsWith("name ") ? "the name" : `the address ${taken}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? sharedHostHint : ""}`,
           );
       }
     }
   return wrong;
 }
 
-/** Leaves out hosts of etcd that are also declared in another role with the same address. */
-const declaredOnlyForEtcd = (
-  hosts: Settings["etcd"]["hosts"],
-  others: Readonly<Record<string, object>>,
-): Settings["etcd"]["hosts"] =>
-  filterKeys(hosts, (name, { address }) => {
-    const other = others[name] ?? {};
-    return !("address" in other) || canonicalAddress(String(other.address)) !== canonicalAddress(address);
-  });
+/** Leaves out the hosts that are also among `others`, with the same name and address. */
+const notDeclaredIn = (hosts: HostLines, others: HostLines): HostLines =>
+  filterKeys(hosts, (name, { address }) => !isSameHost(address, ownValue(others, name)));
+
+const isSameHost = (address: string, other: HostLines[string] | undefined): boolean =>
+  other !== undefined && canonicalAddress(other.address) === canonicalAddress(address);
+
+/** A host has one SSH connection, whichever role it is used for. */
+const differentLogIns = (settings: Settings): string[] =>
+  Object.entries(haproxiesIn(settings)).flatMap(([name, balancer]) =>
+    (["masters", "nodes"] as const).flatMap((group) => {
+      const other = ownValue<HostLines[string]>(settings[group], name);
+      if (!isSameHost(balancer.address, other)) return [];
+      return (Object.keys(logInFields) as (keyof LogInSettings)[])
+        .filter((key) => JSON.stringify(balancer[key]) !== JSON.stringify(other?.[key]))
+        .map(
+          (key) =>
+            `openshift-masters:loadBalancers.${name}.${key}: differs from openshift-masters:${group}.${name}.${key}; both lines of one host need the same SSH settings`,
+        );
+    }),
+  );
 
 /** A rehearsal host that is declared elsewhere too must have the same address there. */
 function otherAddress({ backup: { rehearsal }, ...settings }: Settings): string[] {

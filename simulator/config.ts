@@ -27,9 +27,13 @@ export const linesOf = (config: StackConfig, list: HostList): HostEntries =>
 
 /** The lists in which an administrator would declare the machine. */
 export function listsFor({ manifests, services, haproxy }: Machine): HostList[] {
-  if (haproxy !== undefined) return ["loadBalancers"];
-  if (manifests["apiserver.yaml"] !== undefined) return ["masters"];
-  return [...(services["origin-node"] ? ["nodes" as const] : []), ...(services.etcd ? ["etcd" as const] : [])];
+  const balancer = haproxy ? ["loadBalancers" as const] : [];
+  if (manifests["apiserver.yaml"] !== undefined) return ["masters", ...balancer];
+  return [
+    ...(services["origin-node"] ? ["nodes" as const] : []),
+    ...(services.etcd ? ["etcd" as const] : []),
+    ...balancer,
+  ];
 }
 
 /** Nothing is read or written there. */

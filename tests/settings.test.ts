@@ -308,6 +308,24 @@ describe("one thing wrong: the key's path, what is expected, what was seen", () 
       /^loadBalancers\.lb-0\.example\.com: the address 192\.168\.55\.8 is already that of openshift-masters:masters/,
     ],
     [
+      "a master's name at a load balancer with another address",
+      withKey("loadBalancers", { [name]: { address: "10.0.0.77" } }),
+      /^loadBalancers\.master-0\.example\.com: the name is already .* use the same name and address in both lines$/,
+    ],
+    [
+      "two log-ins for a master and its haproxy",
+      withKey("loadBalancers", { [name]: { address: "192.168.55.8", port: 2222 } }),
+      /^loadBalancers\.master-0\.example\.com\.port: differs from .* need the same SSH settings$/,
+    ],
+    [
+      "a master with a haproxy among the hosts of etcd",
+      {
+        ...withKey("loadBalancers", { [name]: { address: "192.168.55.8" } }),
+        etcd: { hosts: { [name]: { address: "10.0.0.77" } } },
+      },
+      /^etcd\.hosts\.master-0\.example\.com: the name is already that of openshift-masters:masters/,
+    ],
+    [
       "a master's name at a node",
       withKey("nodes", { [name]: { address: "10.0.0.77" } }),
       /^nodes\.master-0\.example\.com: the name is already that of openshift-masters:masters\.master-0\.example\.com;/,

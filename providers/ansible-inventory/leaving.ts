@@ -1,9 +1,16 @@
 /** The hosts that leave, as the inventory sees them. */
-import { type KnownHosts, leavesAs, leavingHostNames, stayingHosts } from "../openshift/host/change-hosts.ts";
-import { identityOf } from "../openshift/host/identity.ts";
+import { groupBy } from "../collections.ts";
+import {
+  type KnownHosts,
+  keepsBalancer,
+  leavesAs,
+  leavingHostNames,
+  stayingHosts,
+} from "../openshift/host/change-hosts.ts";
+import { hostsOfStayingMembers, identityOf } from "../openshift/host/identity.ts";
 import type { FirstOfGroup, LeavingIdentity } from "../openshift/inventory/edit.ts";
 import { type Inventories, namesInInventory } from "../openshift/inventory/files.ts";
-import { groupsBesideEtcd } from "../openshift/inventory/model/leave-group.ts";
+import { type KeptGroup, formatGroups, groupsBesideEtcd } from "../openshift/inventory/model/leave-group.ts";
 import { firstOfList } from "../text/quote.ts";
 
 /** So many hosts or paths are named in a title. */
@@ -12,13 +19,18 @@ export const mostInTitle = 5;
 export const leavesAsNode = (name: string, change: KnownHosts): boolean =>
   leavesAs(name, change, "node") && !leavesAs(name, change, "master");
 
-/** Masters and nodes leave every group, but a node that keeps its member stays in `[etcd]`; others leave that alone. */
+/** Masters and nodes leave every group but those of the roles that they keep; other hosts leave only `[etcd]`. */
 export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
-  leavingHostNames(change).map((name) => ({
-    ...identityOf(name, change),
-    ...(!leavesAs(name, change, "master", "node") && { onlyEtcd: true }),
-    ...(leavesAsNode(name, change) && Object.hasOwn(stayingHosts(change), name) && { keepsEtcd: true }),
-  }));
+  leavingHostNames(change).map((name) => {
+    const identity = identityOf(name, change);
+    if (!leavesAs(name, change, "master", "node")) return { ...identity, onlyEtcd: true };
+    const isStaying = leavesAsNode(name, change) && Object.hasOwn(stayingHosts(change), name);
+    const keeps: KeptGroup[] = [
+      ...(isStaying && name in hostsOfStayingMembers(change) ? (["etcd"] as const) : []),
+      ...(keepsBalancer(name, change) ? (["lb"] as const) : []),
+    ];
+    return keeps.length === 0 ? identity : { ...identity, keeps };
+  });
 
 /** Those of which the inventory keeps no line. */
 export const leavingWholly = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
@@ -26,17 +38,23 @@ export const leavingWholly = (all: Inventories, change: KnownHosts): LeavingIden
     host.onlyEtcd
       ? !(host.name in stayingHosts(change)) &&
         [...namesInInventory(all, host)].every((name) => groupsBesideEtcd(all, name).length === 0)
-      : host.keepsEtcd !== true,
+      : host.keeps === undefined,
   );
 
-const groupsLeftBy = ({ onlyEtcd, keepsEtcd }: LeavingIdentity): string =>
-  onlyEtcd ? "[etcd]" : keepsEtcd ? "every group but [etcd]" : "every group";
+const groupsLeftBy = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
+  onlyEtcd ? "[etcd]" : keeps ? `every group but ${formatGroups(keeps)}` : "every group";
 
 /** `take a out of every group and b out of [etcd]`. */
 export function takingOut(hosts: readonly LeavingIdentity[]): string {
-  const parts = ["every group", "every group but [etcd]", "[etcd]"].flatMap((where) => {
-    const names = hosts.filter((host) => groupsLeftBy(host) === where).map(({ name }) => name);
-    return names.length === 0 ? [] : [`${firstOfList(names, mostInTitle)} out of ${where}`];
+  const rank = ({ onlyEtcd, keeps = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keeps.length);
+  const parts = [
+    ...groupBy(
+      hosts.toSorted((a, b) => rank(a) - rank(b)),
+      groupsLeftBy,
+    ),
+  ].map(([where, some]) => {
+    const names = some.map(({ name }) => name);
+    return `${firstOfList(names, mostInTitle)} out of ${where}`;
   });
   return `take ${parts.join(" and ")}`;
 }

@@ -21,7 +21,7 @@ import {
   inventoryFiles,
 } from "../openshift/inventory/facts.ts";
 import { namesInInventory } from "../openshift/inventory/files.ts";
-import { groupsKeptWithEtcd } from "../openshift/inventory/model/leave-group.ts";
+import { groupsKeptWith } from "../openshift/inventory/model/leave-group.ts";
 import { encodeLike, originalBytes } from "../remote/host/files.ts";
 import type { ScriptRunner } from "../remote/host/host.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
@@ -88,8 +88,10 @@ function hostsTakenOut(inventory: InventoryFacts, change: Change): ExpectedHosts
     hosts.filter((host) => host.onlyEtcd),
   );
   const all = inventory.texts.read();
-  const keepsEtcd = { names: leavingNamesIn(all, hosts).keepsEtcd, groups: groupsKeptWithEtcd(all.resolved) };
-  return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keepsEtcd, back: false };
+  const keeps = new Map(
+    [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsKeptWith(all.resolved, kept)]),
+  );
+  return { names: namesOfLeaving(inventory, hosts), onlyEtcd, keeps, back: false };
 }
 
 const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>

@@ -16,7 +16,7 @@ import type { LeavingIdentity } from "../openshift/inventory/edit.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../openshift/inventory/facts.ts";
 import { type Inventories, type NamedText, hostsInGroupOrder, namesInInventory } from "../openshift/inventory/files.ts";
 import { declarationsOfName } from "../openshift/inventory/model/host-names.ts";
-import { groupsKeptWithEtcd } from "../openshift/inventory/model/leave-group.ts";
+import { groupsKeptWith } from "../openshift/inventory/model/leave-group.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { authorityHolders, holdersAfterReturn } from "./holders.ts";
 import { firstsWithout, leavingIdentities } from "./leaving.ts";
@@ -61,9 +61,9 @@ export function withEarlierLeaving(change: Change): Change {
 /** The host is in a group that it leaves. */
 function isListed(all: Inventories, host: LeavingIdentity): boolean {
   if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
-  const kept = host.keepsEtcd && groupsKeptWithEtcd(all.resolved);
+  const kept = groupsKeptWith(all.resolved, host.keeps ?? []);
   return [...namesInInventory(all, host)].some((name) =>
-    declarationsOfName(all.inventory, name).some(({ group }) => kept?.has(group) !== true),
+    declarationsOfName(all.inventory, name).some(({ group }) => !kept.has(group)),
   );
 }
 

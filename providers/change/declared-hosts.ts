@@ -3,6 +3,7 @@ import { filterKeys, mapValues } from "../collections.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { withLeaving } from "../openshift/host/change-edits.ts";
 import {
+  keepsBalancer,
   leavingHostNames,
   leavingHosts,
   logInsOf,
@@ -43,12 +44,13 @@ export function declaredEntries(change: Change): [role: string, name: string, De
   );
 }
 
-/** The declared host that has this one's name or address now. A host that only leaves etcd does not succeed itself. */
+/** The declared host that has this one's name or address now. A host that keeps another role does not succeed itself. */
 export function successorOf(name: string, change: Change): Successor | undefined {
   const addresses = new Set(
     [leavingHosts(change)[name]?.address ?? name, logInsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
   );
   for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
+    if (other === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
     if (other === name && role !== "etcd.hosts" && isItselfWithoutEtcd(name, address, change)) continue;
     if (other === name) return { name: other, role, by: `the name ${name}` };
     const shared = [address, sshAddress].find(
@@ -77,3 +79,9 @@ export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string 
   const hosts = withoutSucceeded(withoutLeavingNodes(change));
   return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
 }
+
+/** A sentence to append to advice that turns a machine off; empty unless a declared haproxy runs there. */
+export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
+  settings.loadBalancers[name]?.kind === "haproxy"
+    ? `. ${name} also runs a declared load balancer: move its clients to another one first`
+    : "";

@@ -31,6 +31,7 @@ import {
   withField,
   withOperations,
 } from "./ledger.ts";
+import { sharedBalancerState } from "./shared-balancers.ts";
 
 const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles });
 
@@ -91,6 +92,7 @@ export function changeOf(
       keeps: operations.return ? undefined : keeps,
       operations,
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
+      sharedBalancer: sharedBalancerState(name, ledger, settings),
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
       // the names of a host that has left may be another host's by now

@@ -101,6 +101,8 @@ const rejoinSchema = z.object({ ...inFields, source: z.literal("disk") });
 const hostRecordSchema = z.object({
   /** The lists that had its line at the last `up`, each with the address there. Nodes have `node` instead. */
   lines: z.object({ master: z.string().optional(), etcd: z.string().optional() }).optional(),
+  /** Its address in `loadBalancers`, if it had that line together with one in `masters` or `nodes`. */
+  sharedBalancer: z.string().optional(),
   /** Of a master, an etcd host or a load balancer. */
   identity: identitySchema.optional(),
   /** The Node and the machine that its line in `nodes` is bound to. */

@@ -5,6 +5,7 @@ import type { HostAddresses } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type Settings, declaredHosts, mastersWithoutEtcd } from "../settings.ts";
 import { type Ledger, isUnfinished, linesIn, removalsOn } from "./ledger.ts";
+import { sharedBalancerState } from "./shared-balancers.ts";
 
 type Lists = Pick<Settings, "masters">;
 
@@ -76,10 +77,12 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
   return Object.entries(names).flatMap(([kind, some]) => some.map((name) => ({ name, kind }) as RequestedOperation));
 }
 
-/** A line that is renamed or moves to another list retires nothing. An etcd host that was a node too has not moved. */
+/** A line that is renamed or moves to another list retires nothing. An etcd host or load balancer that was a node too has not moved. */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
   const members = linesIn(ledger, "etcd");
-  const others = filterKeys(declaredHosts(settings), (name) => !(name in nodes && name in members));
+  const hadOtherLine = (name: string): boolean =>
+    name in members || sharedBalancerState(name, ledger, settings) === "declared";
+  const others = filterKeys(declaredHosts(settings), (name) => !(name in nodes && hadOtherLine(name)));
   const taken = new Set(Object.entries(others).flatMap(([name, { address }]) => [name, address].map(canonicalAddress)));
   return Object.keys(
     filterKeys(nodes, (name, address) => ![name, address].some((word) => taken.has(canonicalAddress(word)))),

@@ -3,6 +3,7 @@ import { leavingNodeNames } from "../change/nodes.ts";
 import { answeredBalancer, listEditInWords, nobodyLeaves } from "../change/planner.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
 import type { HaproxyConfig } from "../openshift/haproxy/config.ts";
 import { dropHostServers, type FileEntry, hostServerEntries, serverEntries } from "../openshift/haproxy/edit.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
@@ -33,6 +34,8 @@ import { withLeaving, withStaying } from "../openshift/host/change-edits.ts";
 import {
   adoptedMasters,
   allWithRole,
+  keepsBalancer,
+  leavesAs,
   leavingAs,
   leavingHosts,
   leavingMasters,
@@ -301,7 +304,12 @@ export function unrestorableLines(world: World, change: Change, balancer: string
 export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return before;
-  const stays = { ...leavingHosts(change), ...stayingHosts(change) };
+  // a leaving master that stays as a load balancer still counts as a master here
+  const others = filterKeys(
+    stayingHosts(change),
+    (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
+  );
+  const stays = { ...leavingHosts(change), ...others };
   const names = Object.keys(withRole(stays, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
   // as long as a line is lost, the place where it stood is not forgotten

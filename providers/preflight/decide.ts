@@ -14,6 +14,7 @@ import {
   withDeclaredLines,
   withOperations,
 } from "../ledger/ledger.ts";
+import { withSharedBalancers } from "../ledger/shared-balancers.ts";
 import { withHostNames } from "../openshift/host/change-edits.ts";
 import { hostNamesOf, membersDown } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
@@ -84,6 +85,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
   ledger = withField(ledger, "identity", releaseIdentities(known, ledger, world, change));
   ledger = withDeclaredLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
+  ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
   const shared = shareRun(ledger, situation, nodes.present);
   const unclear = unclearOperations(shared.ledger);
   const wrongHosts = [...retirements.refusals, ...nodes.refusals];

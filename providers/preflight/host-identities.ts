@@ -4,10 +4,12 @@ import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
 import { type Identity, type Ledger, fieldOf, identitySchema, isReturn, isUnfinished } from "../ledger/ledger.ts";
 import { acknowledgedMachines } from "../ledger/requests.ts";
+import { forgottenBalancerRisk } from "../ledger/shared-balancers.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import {
   allWithRole,
+  deletedSharedBalancers,
   leavesAs,
   leavingHosts,
   rejoiningMasters,
@@ -52,11 +54,13 @@ export function confirmedMachine(name: string, { hosts }: World, { settings }: C
   return acknowledgedMachines(name, settings).some((start) => id.startsWith(start)) ? id : undefined;
 }
 
-/** Accepts that a load balancer is no longer declared, whatever its pools name. */
-export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
+/** Load balancers of earlier runs that are no longer declared. */
+export const undeclaredBalancers = (world: World, change: Change, known: RememberedHosts): string[] => [
+  ...new Set([...undeclaredBalancerHosts(world, change, known), ...deletedSharedBalancers(change)]),
+];
 
-/** Load balancers of earlier runs that are no longer declared; a renamed one is known by its machine id. */
-export function undeclaredBalancers(world: World, change: Change, known: RememberedHosts): string[] {
+/** Those that are known only as load balancers; a renamed one is known by its machine id. */
+function undeclaredBalancerHosts(world: World, change: Change, known: RememberedHosts): string[] {
   const { settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
   return Object.keys(known).filter(
@@ -120,7 +124,7 @@ export function identitiesToKeep(
 ): RememberedHosts {
   const current = currentIdentities(world, change);
   const { acknowledge } = change.settings;
-  const gone = undeclaredBalancers(world, change, known).filter((name) =>
+  const gone = undeclaredBalancerHosts(world, change, known).filter((name) =>
     acknowledge.includes(forgottenBalancerRisk(name)),
   );
   const names = Object.keys({ ...known, ...current }).filter((name) => !gone.includes(name));

@@ -26,6 +26,7 @@ import { escapeControls } from "../text/quote.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { brokenHosts } from "./broken-hosts.ts";
+import { judgeSharedBalancer } from "./shared-balancers.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { api } = brokenHosts(world, change);
@@ -34,7 +35,8 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
     const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
     return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
   });
-  return joinJudgements([...judgements, { notes: commandPoolNotes(change) }]);
+  const shared = Object.keys(world.balancers).map((name) => judgeSharedBalancer(name, world, change));
+  return joinJudgements([...judgements, ...shared, { notes: commandPoolNotes(change) }]);
 };
 
 /** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */

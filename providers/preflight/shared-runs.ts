@@ -2,6 +2,7 @@
  * Which operations may share a run. Removals always may, and every arrival can be turned into a removal by a line of
  * the configuration. So there is always an order that leads out, also for a lost machine and a begun retirement.
  */
+import { balancerWarning } from "../change/declared-hosts.ts";
 import { hasMember } from "../change/members.ts";
 import { groupBy } from "../collections.ts";
 import {
@@ -180,15 +181,20 @@ function refuseConflict(all: readonly Participant[], situation: Situation): Refu
   return [];
 }
 
-function wayOut(arrivals: readonly Participant[], others: readonly Participant[], { isFirstRun }: Situation): string {
+function wayOut(
+  arrivals: readonly Participant[],
+  others: readonly Participant[],
+  { isFirstRun, change }: Situation,
+): string {
   const postponed = [others, arrivals].find((some) => some.every(({ isNew }) => isNew));
   if (postponed !== undefined)
     return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
   const lost = arrivals.filter(({ kind }) => kind === "replacement");
   // without a state, an undeclared master is only retired if it does not answer
   const turnOff = isFirstRun ? "power it off, " : "";
+  const warnings = isFirstRun ? lost.map(({ name }) => balancerWarning(name, change)).join("") : "";
   if (lost.length > 0)
-    return `Retire the lost machine first: ${turnOff}delete the line of ${namesOf(lost)} and run \`pulumi up\`, which may ask for \`host-gone:${lost[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\``;
+    return `Retire the lost machine first: ${turnOff}delete the line of ${namesOf(lost)} and run \`pulumi up\`, which may ask for \`host-gone:${lost[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\`${warnings}`;
   const undo = arrivals.some(({ role }) => role === "etcd") ? "write `etcd: false` into the line" : "delete the line";
   return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
 }

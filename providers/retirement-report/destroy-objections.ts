@@ -21,7 +21,16 @@ export interface DestructionFacts {
 export function objectionToDestroying(name: string, judged: DestructionFacts): string | undefined {
   const facts = judged.world.hosts[name];
   if (!isReachable(facts)) return `it could not be asked (${facts?.unreachable ?? "it was not looked at"})`;
-  return ofMachine(name, facts, judged) ?? ofCluster(name, judged) ?? ofHost(facts);
+  return ofMachine(name, facts, judged) ?? ofCluster(name, judged) ?? ofHost(facts) ?? ofBalancer(name, judged);
+}
+
+/** A haproxy that stays on the host may use the master's certificates, and could not be reloaded without them. */
+function ofBalancer(name: string, { world }: DestructionFacts): string | undefined {
+  const facts = world.balancers[name];
+  if (facts === undefined) return undefined;
+  if (!isReachable(facts)) return `its load balancer could not be checked (${facts.unreachable})`;
+  const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
+  return file && `its haproxy uses files in /etc/origin or /etc/etcd, according to ${file.path}`;
 }
 
 /** It is the one that left, and no other that is in use. */

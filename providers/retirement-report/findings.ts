@@ -11,6 +11,7 @@ import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
 import {
   isLeaving,
+  keepsBalancer,
   leavesAs,
   leavingAs,
   leavingHostNames,
@@ -19,7 +20,7 @@ import {
   staysAs,
 } from "../openshift/host/change-hosts.ts";
 import { type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
-import { identityOf, nodeNameOf } from "../openshift/host/identity.ts";
+import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
 import { unlessRefused } from "../text/refusal.ts";
 import { apiUrls } from "./leftovers/api-url.ts";
@@ -41,7 +42,7 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
   const others = Object.fromEntries(
     Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
   );
-  // a node that keeps its member of etcd is still named rightly
+  // a node that keeps its etcd member or its load balancer is still named rightly
   return Object.keys(leavingAs(change, "master", "etcd", "node"))
     .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
     .map((name) => {
@@ -81,11 +82,15 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const led = new Set(
         servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
       );
+      const known = facts.kubeconfigs?.find((file) => file.path === path);
+      if (known && isThroughOwnBalancer(known.server, leaving, change)) for (const line of known.lines) led.add(line);
       const fixed = lines.filter((line) => gone.has(line));
       const left = lines.filter((line) => !gone.has(line) && !led.has(line));
-      const known = facts.kubeconfigs?.find((file) => file.path === path);
       const kubeconfig = known && { cluster: known.cluster, isCurrent: false };
-      const advice = adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
+      const unless = keepsBalancer(leaving, change)
+        ? "keep it if it refers to the load balancer on that host; otherwise "
+        : "";
+      const advice = unless + adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
       // a kubeconfig that is not understood may lead there
       const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
       return [
@@ -115,8 +120,16 @@ const nodeServiceOf = ({ hosts }: World): string =>
   Object.values(hosts).flatMap((facts) => (isReachable(facts) ? (facts.nodeService?.unit ?? []) : []))[0] ??
   nodeServiceUnits[0];
 
+/** A URL that leads to this host reaches its haproxy, which stays, and not its API. */
+const isThroughOwnBalancer = (url: string, name: string, change: Change): boolean =>
+  keepsBalancer(name, change) &&
+  URL.canParse(url) &&
+  Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
+
 /** The program that depends on this kubeconfig; undefined if only people use it. */
 function askerOf(path: string, on: string, change: Change): Asker | undefined {
+  // its kubelet was stopped when it was retired
+  if (keepsBalancer(on, change) && !staysAs(on, change, "node")) return undefined;
   if (path.startsWith("/etc/origin/node/")) return "kubelet";
   if (!staysAs(on, change, "master")) return undefined;
   if (path === masterPaths.adminKubeconfig) return "oc";
@@ -133,7 +146,7 @@ function kubeconfigFindings(
 ): Finding[] {
   return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
     [...words].flatMap(([leaving, { short }]): Finding[] => {
-      if (linesNaming(server, short).length === 0) return [];
+      if (linesNaming(server, short).length === 0 || isThroughOwnBalancer(server, leaving, change)) return [];
       const left = adviceFor({ path, leaving, ...forAdvice, kubeconfig: { cluster, isCurrent: true } });
       const asks = askerOf(path, on, change);
       return [{ leaving, on, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
@@ -155,7 +168,7 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
         if (matching.length === 0 || isItsOwn || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
         const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
-        const asks = askerByName(name, on, facts, change);
+        const asks = askerByName({ name, leaving: host.name }, on, facts, change);
         if (asks === undefined) return [];
         if (others.length === 0)
           return [
@@ -172,12 +185,19 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMa
   );
 }
 
-/** The program that reaches the API by this name; undefined if none does. */
-function askerByName(name: string, on: string, facts: HostLeftovers | Unreachable, change: Change): Asker | undefined {
+/** The program that reaches the leaving host's API by this name; undefined if none does. */
+function askerByName(
+  { name, leaving }: { readonly name: string; readonly leaving: string },
+  on: string,
+  facts: HostLeftovers | Unreachable,
+  change: Change,
+): Asker | undefined {
   const { kubeconfigs } = isReachable(facts) ? facts : {};
   if (kubeconfigs === undefined) return "kubelet";
   const askers = kubeconfigs.flatMap(({ path, server }) =>
-    new URL(server).hostname === name.toLowerCase() ? (askerOf(path, on, change) ?? []) : [],
+    new URL(server).hostname === name.toLowerCase() && !isThroughOwnBalancer(server, leaving, change)
+      ? (askerOf(path, on, change) ?? [])
+      : [],
   );
   return askers.includes("oc") ? "oc" : askers[0];
 }

@@ -2,9 +2,10 @@
 import type { LookAccess } from "../change/look-access.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
+import { filterKeys } from "../collections.ts";
 import type { Probes, SearchedHost } from "../lifecycle/probes.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
-import { stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
+import { leavesAs, stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
@@ -29,7 +30,9 @@ export async function lookForLeftovers(session: LookAccess, world: World, change
   };
   // a node asks the control plane, and nothing of another node
   const isForNodes = looked.every(({ name }) => isLeavingNode(name, change));
-  const searched = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
+  const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
+  // a leaving master that stays as a load balancer keeps its own files for a return
+  const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const answers = runConcurrently(Object.entries(searched), atOnce, async ([name, address]) => {
     const facts = hostFacts[name];
     // it has just been tried: another time-out would tell nothing new

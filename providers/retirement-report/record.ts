@@ -42,6 +42,8 @@ export interface RetirementRecord {
   readonly destroyed?: true;
   /** Absent: as a master. */
   readonly as?: RetiredAs;
+  /** The host stays a declared load balancer. */
+  readonly keepsBalancer?: true;
 }
 
 export interface RetiredHost {
@@ -55,6 +57,7 @@ export interface RetiredHost {
   /** The step before has destroyed what it may. */
   readonly destroyed?: boolean;
   readonly as?: RetiredAs | undefined;
+  readonly keepsBalancer?: boolean;
 }
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
@@ -74,6 +77,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     notSwept: notSwept.map((place) => escapeControls(place)),
     ...(destroyed === true && { destroyed }),
     ...(as && { as }),
+    ...(host.keepsBalancer === true && { keepsBalancer: host.keepsBalancer }),
   };
   if (!isReachable(seen)) {
     const assumed = table.flatMap((of) =>
@@ -116,6 +120,9 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
     `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
     ...indented(still),
     ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
+    ...(record.keepsBalancer
+      ? ["It still runs a declared load balancer: move its clients to another one before you turn it off or wipe it."]
+      : []),
   ];
   if (record.as === "staying master") return lines;
   if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);

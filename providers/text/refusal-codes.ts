@@ -105,6 +105,7 @@ const codesBySection = {
     "balancer-unreachable",
     "balancer-forgotten",
     "balancer-stopped",
+    "balancer-on-host",
     "not-haproxy",
     "haproxy-unread",
     "haproxy-invalid",

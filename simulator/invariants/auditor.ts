@@ -27,6 +27,8 @@ interface History {
   forgotten: Part[];
   /** Its lines have changed, and no `up` has succeeded since. */
   isChanging: boolean;
+  /** It was declared as a load balancer and as a master or node at once, so either line can go without the other. */
+  hadSharedBalancer?: boolean;
 }
 
 export type Histories = Record<number, History>;
@@ -66,6 +68,8 @@ class Watched {
       isChanging: false,
     });
     history.isChanging ||= history.settled.join() !== this.declared.join();
+    history.hadSharedBalancer ||=
+      this.declared.includes("loadBalancers") && this.declared.some((role) => role === "masters" || role === "nodes");
     history.everDeclared = [...new Set([...history.everDeclared, ...this.declared])];
     history.settled = history.settled.filter((role) => this.declared.includes(role));
     history.turnedOff = history.turnedOff.filter((part) => !this.parts.has(part));
@@ -75,7 +79,9 @@ class Watched {
 
   /** The roles for which the machine needs this part. */
   #rolesNeeding(kind: PartKind): DeclaredRole[] {
-    return memberParts.includes(kind) ? ["member"] : ["masters", "nodes", "loadBalancers"];
+    if (kind === "lb group") return ["loadBalancers"];
+    if (memberParts.includes(kind)) return ["member"];
+    return this.history.hadSharedBalancer ? ["masters", "nodes"] : ["masters", "nodes", "loadBalancers"];
   }
 
   needs(kind: PartKind): boolean {

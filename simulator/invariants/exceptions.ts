@@ -21,7 +21,7 @@ interface Effect {
 /** Each with its reason. */
 export type Exceptions = Readonly<Record<string, (effect: Effect) => boolean>>;
 
-const listings: readonly PartKind[] = ["server line", "traffic", "etcd group", "inventory group"];
+const listings: readonly PartKind[] = ["server line", "traffic", "etcd group", "lb group", "inventory group"];
 
 /** Invariant 1: with `second-member`, etcd has no quorum until the second member has started. */
 export const isQuorumRiskAccepted = ({ acknowledge }: StackConfig, step: Step): boolean =>

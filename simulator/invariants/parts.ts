@@ -19,6 +19,7 @@ export type PartKind =
   | "server line"
   | "traffic"
   | "etcd group"
+  | "lb group"
   | "inventory group";
 
 /** A kind, and after a colon where: `server line:lb-0.example.com 8443`. */
@@ -28,7 +29,7 @@ export const kindOfPart = (part: Part): PartKind => part.replace(/:.*/, "") as P
 
 export const balancerOfPart = (part: Part): string | undefined => /^(?:server line|traffic):(\S+)/.exec(part)?.[1];
 
-const watchedGroups = ["masters", "nodes", "lb", "routers", "staging"];
+const watchedGroups = ["masters", "nodes", "routers", "staging"];
 
 /** A line at the machine's address is its own only if the machine has a server for that port. */
 function* poolParts(cluster: Cluster, machine: Machine): Generator<Part> {
@@ -61,6 +62,7 @@ export function partsOf(cluster: Cluster, machine: Machine): Set<Part> {
     ["scheduling", node?.unschedulable === false],
     ["pods", node !== undefined && cluster.pods.some((pod) => pod.node === name)],
     ["etcd group", isListedIn("etcd")],
+    ["lb group", isListedIn("lb")],
     ...watchedGroups.map((group) => [`inventory group:${group}`, isListedIn(group)] as const),
   ];
   return new Set([...has.flatMap(([part, isThere]) => (isThere ? [part] : [])), ...poolParts(cluster, machine)]);

@@ -143,7 +143,8 @@ export function reloadHaproxy(machine: Machine): void {
 export function installHaproxy(cluster: Cluster, machine: Machine, config: string): void {
   cluster.write(machine, texts.haproxyPath, config);
   reloadHaproxy(machine);
-  machine.otherPorts = [8443];
+  // the probes report only the control plane's ports
+  machine.otherPorts = config.includes("bind *:8443") ? [8443] : [];
   listInInventory(cluster, "lb", machine.name);
 }
 

@@ -13,7 +13,8 @@ import type { Change, RememberedHosts, World } from "../../providers/change/worl
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
 import type { Session } from "../../providers/lifecycle/session.ts";
 import { planBackups } from "../../providers/master-backup/plan.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
+import { ifReachable, isReachable } from "../../providers/openshift/host/facts.ts";
 import { destroyCredentials } from "../../providers/retirement-report/apply-destroy-credentials.ts";
 import { destroyableCredentials } from "../../providers/retirement-report/credential-table.ts";
 import { objectionToDestroying } from "../../providers/retirement-report/destroy-objections.ts";
@@ -230,6 +231,11 @@ describe("nothing is destroyed", () => {
   const node = { unit: "origin-node", active: false, enabled: true, stale: false };
   const well = before.world.hosts[master(0)];
   const members = (isReachable(well) ? well.etcd?.members : undefined) ?? assert.fail();
+  const withOwnHaproxy = (line: string): World => {
+    const facts = ifReachable(retiredChange.balancers["lb-0.example.com"]) ?? assert.fail();
+    const config = new HaproxyConfig(facts.config.files.map((file) => ({ ...file, text: `${file.text}${line}\n` })));
+    return { ...retiredChange, balancers: { [name]: { ...facts, config } } };
+  };
   const cases: readonly (readonly [
     string,
     World,
@@ -267,6 +273,12 @@ describe("nothing is destroyed", () => {
       "its API serves",
       withCluster(retiredChange, ({ endpoints }) => ({ endpoints: { ...endpoints, addresses: [masterAddress(3)] } })),
       /among the addresses of the kubernetes service/,
+    ],
+    ["its haproxy needs none of them", withOwnHaproxy("# /etc/origin/master/ca.crt"), undefined],
+    [
+      "its haproxy uses one",
+      withOwnHaproxy("  default-server ca-file /etc/origin/master/ca.crt"),
+      /its haproxy uses files/,
     ],
     ["a manifest is back", withMaster(retiredChange, name, { pods: ["apiserver.yaml"] }), /apiserver\.yaml is still/],
     ["etcd runs", withMaster(retiredChange, name, { listeners: [{ port: 2379, since: 0 }] }), /listens on port 2379/],

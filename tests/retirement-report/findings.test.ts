@@ -113,6 +113,37 @@ describe("a name of the API that DNS has several masters for", () => {
   it("without it nothing is told", () => assert.deepEqual(messageFrom("192.168.55.8").left, []));
 });
 
+describe("a master that stays as a load balancer", () => {
+  const { world, change: plain } = removalPlanOf(4, [3]);
+  const change: Change = {
+    ...plain,
+    hosts: { ...plain.hosts, [m3]: { ...plain.hosts[m3], sharedBalancer: "declared" } },
+  };
+  const path = "/etc/origin/node/node.kubeconfig";
+  const findingsOf = (facts: Partial<HostLeftovers>): Finding[] =>
+    leftoverFindings(
+      { ...world, leftovers: { hosts: { [node0]: { ...none, ...facts } }, cluster: { named: [], unknown: [] } } },
+      change,
+    ).filter(({ on }) => on === node0);
+
+  for (const host of [m3, "api.example.com"])
+    it(`a kubelet may use ${host} at haproxy's port, but not at the API's`, () => {
+      const askersAt = (port: number) =>
+        findingsOf({
+          kubeconfigs: [{ path, cluster: "c", server: `https://${host}:${port}`, lines: [4] }],
+          named: host === m3 ? [{ leaving: m3, path, lines: [4] }] : [],
+          api: [{ name: host, addresses: ["192.168.55.21"] }],
+        }).map(({ asks }) => asks);
+      assert.deepEqual([askersAt(9443), askersAt(8443)], [[], ["kubelet"]]);
+    });
+
+  it("another mention may be right", () =>
+    assert.match(
+      leftOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
+      /^keep it if it refers to the load balancer/,
+    ));
+});
+
 describe("a healthy cluster that loses master-3", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const objects = [

@@ -199,3 +199,10 @@ describe("a host that is gone", () => {
     );
   });
 });
+
+it("the report warns that a host still runs a load balancer", () => {
+  const textOf = (keepsBalancer: boolean): string =>
+    renderReport(name, retirementRecord(retiredHost({ keepsBalancer }))).join("\n");
+  assert.match(textOf(true), /still runs a declared load balancer/);
+  assert.doesNotMatch(textOf(false), /load balancer/);
+});

@@ -1,8 +1,8 @@
 /** At which address and port the API answers through a haproxy. */
 import type { HaproxySettings } from "../../settings.ts";
 import { unlessRefused } from "../../text/refusal.ts";
-import { bracketed } from "../host/addresses.ts";
-import { type KnownHosts, stayingMasters } from "../host/change-hosts.ts";
+import { bracketed, canonicalAddress } from "../host/addresses.ts";
+import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "../host/change-hosts.ts";
 import { type Unreachable, isReachable } from "../host/facts.ts";
 import { usualApiPort } from "../host/identity.ts";
 import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "./binds.ts";
@@ -20,11 +20,14 @@ export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
   ask: (api?: string) => Promise<T>,
 ): Promise<T> {
   const usual = await ask();
-  if (api !== undefined || !isReachable<BalancerFacts>(usual) || apiAnswers(usual)) return usual;
+  const isOnMaster = isMasterAddress(address, change);
+  if (api !== undefined || !isReachable<BalancerFacts>(usual) || (apiAnswers(usual) && !isOnMaster)) return usual;
   const hosts = stayingMasters(change).map((name) => identityAtBalancer(usual, name, change));
   const binds = unlessRefused(() => bindsFor(usual.config, hosts)) ?? [];
   const names = unlessRefused(() => sniNamesFor(usual.config, hosts)) ?? [];
   const usualPlace = `${bracketed(address)}:${usualApiPort}`;
+  const bindsUsual = binds.some((bind) => isBoundAt(bind, usualPlace));
+  if (bindsUsual && apiAnswers(usual)) return usual;
   const others: (T & BalancerFacts)[] = [];
   for (const place of boundPlaces(binds, names, address).filter((bound) => bound !== usualPlace)) {
     const other = await ask(place);
@@ -32,9 +35,16 @@ export async function askAtApiPort<T extends BalancerFacts | Unreachable>(
     if (apiAnswers(other) && other.standbyFor === undefined) return other;
     others.push(other);
   }
-  const silent = binds.some((bind) => isBoundAt(bind, usualPlace)) ? usual : others.find(({ listening }) => listening);
-  return others.find(apiAnswers) ?? silent ?? usual;
+  const silent = bindsUsual ? usual : others.find(({ listening }) => listening);
+  // on a master, the answer at a port that haproxy does not bind is that of the master's own API
+  const fallback = isOnMaster ? (others[0] ?? { ...usual, listening: false }) : usual;
+  return others.find(apiAnswers) ?? silent ?? fallback;
 }
+
+const isMasterAddress = (address: string, change: KnownHosts): boolean =>
+  Object.values({ ...allWithRole(change, "master"), ...returningMasters(change) }).some(
+    (other) => canonicalAddress(other) === canonicalAddress(address),
+  );
 
 const apiAnswers = ({ listening, through }: BalancerFacts): boolean => listening && through.ready;
 

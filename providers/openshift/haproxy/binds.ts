@@ -28,6 +28,9 @@ export interface Bind {
 export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
   linesLeadingTo(config, hosts).flatMap(bindsOf);
 
+/** Every TCP address that haproxy listens on. */
+export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(bindsOf);
+
 export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
 
 /** Whether a request to `host:port` arrives at this bind, as far as that can be told without DNS. */

@@ -18,6 +18,8 @@ export interface ChangeHost {
   readonly operations?: HostOperations;
   /** The roles that it has lost, in this change or earlier. Nothing is done to a host because of these. */
   readonly lost?: LostRoles;
+  /** It was declared as a load balancer while it was a master or a node: whether that line is still there. */
+  readonly sharedBalancer?: "declared" | "deleted";
   /** Its member is down, as acknowledged. It lacks the role `etcd`, so nothing is done to that member. */
   readonly isMemberDown?: true;
   /** Its adoption waits for a later run. */
@@ -86,13 +88,14 @@ function nameSelector(select: (host: ChangeHost) => unknown): (change: KnownHost
 }
 
 export const stayingHosts = selector(({ keeps }) => keeps);
-/** A host that only leaves etcd may be among those that stay too. */
+/** A host that keeps another role, such as `balancer`, is among those that stay too. */
 export const leavingHosts = selector(({ operations }) => operations?.removal);
 export const leavingNodes = selector(({ operations }) => operations?.nodeRemoval);
 export const returningHosts = selector(({ operations }) => operations?.return);
 export const rejoiningMasters = nameSelector(({ operations }) => operations?.rejoin);
 export const adoptedMasters = nameSelector(({ operations }) => operations?.adoption);
 export const membersDown = nameSelector(({ isMemberDown }) => isMemberDown);
+export const deletedSharedBalancers = nameSelector(({ sharedBalancer }) => sharedBalancer === "deleted" || undefined);
 export const retiredMasters = selector(({ lost }) => lost?.master);
 export const removedMembers = selector(({ lost }) => lost?.etcd);
 export const retiredNodeBindings = selector(({ lost }) => lost?.node);
@@ -130,6 +133,10 @@ export const staysAs = (name: string, change: KnownHosts, ...roles: readonly Rol
 export const leavesAs = (name: string, change: KnownHosts, ...roles: readonly Role[]): boolean =>
   hasRole(leavingHosts(change), name, ...roles);
 
+/** Its line in `loadBalancers` is for its own haproxy, which keeps running when the master or node is retired. */
+export const keepsBalancer = (name: string, { hosts }: KnownHosts): boolean =>
+  ownValue(hosts, name)?.sharedBalancer === "declared";
+
 export const leavingHostNames = (change: KnownHosts): string[] => Object.keys(leavingHosts(change));
 
 export const isLeaving = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingHosts(change), name);
@@ -155,7 +162,7 @@ export const retiringHosts = (change: KnownHosts): string[] =>
 /** Names of the hosts that leave, and are not declared as anything else. */
 export const undeclaredLeaving = (change: KnownHosts): string[] =>
   Object.keys(leavingHosts(change)).filter(
-    (name) => leavesAs(name, change, "master") || !(name in stayingHosts(change)),
+    (name) => (leavesAs(name, change, "master") && !keepsBalancer(name, change)) || !(name in stayingHosts(change)),
   );
 
 /** Name → address of the hosts with one of the roles: those that stay, then those that leave. */

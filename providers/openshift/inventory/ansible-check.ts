@@ -22,8 +22,8 @@ export interface ExpectedHosts {
   readonly back: boolean;
   /** Those among them that only leave `[etcd]`. */
   readonly onlyEtcd?: ReadonlySet<string>;
-  /** Those among them that stay hosts of etcd, and the groups that they keep for that. */
-  readonly keepsEtcd?: { readonly names: ReadonlySet<string>; readonly groups: ReadonlySet<string> };
+  /** Those among them that keep another role, each with the groups that it keeps for that. */
+  readonly keeps?: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 /** Seconds for one answer. */
@@ -109,13 +109,13 @@ interface ListedGroup {
 function unexpectedDifference(
   before: AnsibleInventoryList,
   after: AnsibleInventoryList,
-  { names: hosts, back, onlyEtcd, keepsEtcd }: ExpectedHosts,
+  { names: hosts, back, onlyEtcd, keeps }: ExpectedHosts,
 ): string | undefined {
   if (back && countListings(after, hosts) <= countListings(before, hosts))
     return `${[...hosts].join(", ")} would not be there`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
     const [was, now] = [before.groups.get(name), after.groups.get(name)];
-    const stays = (host: string): boolean => keepsEtcd?.names.has(host) === true && keepsEtcd.groups.has(name);
+    const stays = (host: string): boolean => keeps?.get(host)?.has(name) === true;
     const there = (back ? was : now)?.hosts.find(
       (host) => hosts.has(host) && !stays(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
     );

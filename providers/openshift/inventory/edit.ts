@@ -15,7 +15,13 @@ import { proveEdit } from "./model/compare.ts";
 import { findMoveToFront } from "./model/first.ts";
 import { anyHostMatcher } from "./model/host-names.ts";
 import type { GroupPlace, InventoryForm } from "./model/inventory.ts";
-import { groupsKeptWithEtcd, groupsOfEtcdAlone, proveKeptEtcd, proveLeftEtcd } from "./model/leave-group.ts";
+import {
+  type KeptGroup,
+  groupsKeptWith,
+  groupsOfEtcdAlone,
+  proveLeftEtcd,
+  verifyKeptGroups,
+} from "./model/leave-group.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
 /** A host that is to be the first of a group. */
@@ -27,24 +33,25 @@ export interface FirstOfGroup {
 export interface LeavingIdentity extends HostIdentity {
   /** It leaves `[etcd]`, and no other group. */
   readonly onlyEtcd?: true;
-  /** It leaves every group but `[etcd]`. */
-  readonly keepsEtcd?: true;
+  /** It leaves every group but these. */
+  readonly keeps?: readonly KeptGroup[];
 }
 
 /** The inventory's names of the hosts that leave, by the groups that they leave. */
 export interface LeavingNames {
   readonly wholly: ReadonlySet<string>;
   readonly onlyEtcd: ReadonlySet<string>;
-  readonly keepsEtcd: ReadonlySet<string>;
+  readonly keeps: ReadonlyMap<string, readonly KeptGroup[]>;
 }
 
-/** A name that is not in `[etcd]` has nothing to keep there. @throws Refusal as `namesInInventory` does */
+/** A name that is not in a group has nothing to keep there. @throws Refusal as `namesInInventory` does */
 export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
-  const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keepsEtcd: new Set<string>() };
+  const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keeps: new Map<string, KeptGroup[]>() };
   for (const host of leaving)
     for (const name of namesInInventory(all, host)) {
-      const keeps = host.keepsEtcd === true && all.resolved.hosts.get(name)?.groups.includes("etcd") === true;
-      names[host.onlyEtcd ? "onlyEtcd" : keeps ? "keepsEtcd" : "wholly"].add(name);
+      const kept = (host.keeps ?? []).filter((group) => all.resolved.hosts.get(name)?.groups.includes(group));
+      if (kept.length > 0) names.keeps.set(name, kept);
+      else names[host.onlyEtcd ? "onlyEtcd" : "wholly"].add(name);
     }
   return names;
 }
@@ -92,9 +99,10 @@ export function editInventories(
   leaving: readonly LeavingIdentity[],
   firsts: readonly FirstOfGroup[] = [],
 ): EditedInventories {
-  const { wholly: names, onlyEtcd, keepsEtcd } = leavingNamesIn(before, leaving);
-  const partly = new Set([...onlyEtcd, ...keepsEtcd]);
-  let after = intoEtcdAlone(outOfEtcd(withoutNames(before, names), onlyEtcd), keepsEtcd);
+  const { wholly: names, onlyEtcd, keeps } = leavingNamesIn(before, leaving);
+  const partly = new Set([...onlyEtcd, ...keeps.keys()]);
+  let after = outOfEtcd(withoutNames(before, names), onlyEtcd);
+  for (const [name, kept] of keeps) after = onlyInGroups(after, name, kept);
   const dropped = after.files.map(({ text }) => text);
   const moved: (FirstOfGroup & { path: string })[] = [];
   for (const first of firsts) {
@@ -157,16 +165,12 @@ function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories
   return after;
 }
 
-/** @throws Refusal when a name cannot stay in `[etcd]` alone */
-function intoEtcdAlone(before: Inventories, names: ReadonlySet<string>): Inventories {
-  if (names.size === 0) return before;
-  const kept = groupsKeptWithEtcd(before.resolved);
-  const after = withoutNames(
-    before,
-    names,
-    new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group))),
-  );
-  for (const name of names) proveKeptEtcd(before.resolved, after.resolved, name);
+/** @throws Refusal when the name cannot stay in these groups alone */
+function onlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
+  const kept = groupsKeptWith(before.resolved, groups);
+  const left = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
+  const after = withoutNames(before, new Set([name]), left);
+  verifyKeptGroups(before.resolved, after.resolved, name, groups);
   return after;
 }
 

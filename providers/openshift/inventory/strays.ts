@@ -10,7 +10,7 @@ import { readInventory } from "./file.ts";
 import { type NamedText, byAnsibleOrder, namesInInventory } from "./files.ts";
 import { ansibleHostIn, anyHostMatcher } from "./model/host-names.ts";
 import { type HostDeclaration, LineRefusal, inventoryForm } from "./model/inventory.ts";
-import { groupsKeptWithEtcd, groupsOfEtcdAlone } from "./model/leave-group.ts";
+import { groupsKeptWith, groupsOfEtcdAlone } from "./model/leave-group.ts";
 
 /** A backup stays what it is: somebody may want to go back to it. */
 const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
@@ -73,7 +73,7 @@ function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]):
   const { strays = [] } = facts;
   if (strays.length === 0 || hosts.length === 0) return [];
   const all = facts.texts.read();
-  const [ofEtcd, kept] = [groupsOfEtcdAlone(all.resolved), groupsKeptWithEtcd(all.resolved)];
+  const ofEtcd = groupsOfEtcdAlone(all.resolved);
   const matcher = (some: readonly LeavingIdentity[], isLeft: (group: string) => boolean) => {
     const [names, is] = [new Set(some.flatMap((host) => [...namesInInventory(all, host)])), anyHostMatcher(some)];
     return ({ name, variables, group }: HostDeclaration): boolean =>
@@ -81,17 +81,17 @@ function straysNaming(facts: InventoryFacts, hosts: readonly LeavingIdentity[]):
   };
   const matchers = [
     matcher(
-      hosts.filter(({ onlyEtcd, keepsEtcd }) => !(onlyEtcd ?? keepsEtcd)),
+      hosts.filter(({ onlyEtcd, keeps }) => (onlyEtcd ?? keeps) === undefined),
       () => true,
     ),
     matcher(
       hosts.filter(({ onlyEtcd }) => onlyEtcd),
       (group) => ofEtcd.has(group),
     ),
-    matcher(
-      hosts.filter(({ keepsEtcd }) => keepsEtcd),
-      (group) => !kept.has(group),
-    ),
+    ...hosts.flatMap((host) => {
+      const kept = host.keeps && groupsKeptWith(all.resolved, host.keeps);
+      return kept ? matcher([host], (group) => !kept.has(group)) : [];
+    }),
   ];
   return strays.filter((file) => readAsAnsible(file).hosts.some((entry) => matchers.some((isMeant) => isMeant(entry))));
 }

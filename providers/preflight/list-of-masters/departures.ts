@@ -289,7 +289,10 @@ const refuseMoved = (name: string, taker: Successor): Refusal =>
   new Refusal(
     "master-moved",
     `${name} is declared below openshift-masters:${taker.role} now${taker.name === name ? "" : `, as ${taker.name},`} and still works as a master. A line that moves does not change what a host is: put it back below ` +
-      `openshift-masters:masters. To give the host another role, delete its line, run \`pulumi up\`, set it up for that role with openshift-ansible, and declare it then`,
+      `openshift-masters:masters. To give the host another role, delete its line, run \`pulumi up\`, set it up for that role with openshift-ansible, and declare it then` +
+      (taker.role === "loadBalancers"
+        ? ". If haproxy runs on it already, run `pulumi up` with both lines, and then delete the master's line"
+        : ""),
     { about: name },
   );
 

@@ -17,6 +17,7 @@ import {
   operationsOn,
 } from "../../ledger/ledger.ts";
 import { canonicalAddress } from "../../openshift/host/addresses.ts";
+import { keepsBalancer } from "../../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { differingMachine, nodeNameOf } from "../../openshift/host/identity.ts";
 import { hostsInGroupOrder } from "../../openshift/inventory/files.ts";
@@ -55,10 +56,12 @@ export function decideNodes(situation: Situation): NodeDecision {
   const etcdHosts = linesIn(ledger, "etcd");
   const verdicts = mapValues(judged, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
-    // a host of etcd that was a node besides has not moved
+    // an etcd host or load balancer that was a node too has not moved
+    const hadLineIn = (role: string): boolean =>
+      role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
     const taker = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
       .flatMap((word) => takers.get(canonicalAddress(word)) ?? [])
-      .find((host) => !(name in etcdHosts && host.name === name && host.role === "etcd.hosts"));
+      .find((host) => !(host.name === name && hadLineIn(host.role)));
     if (taker === undefined) return judgeNode(name, node, situation, index);
     const who = taker.name === name ? "it" : `${taker.name}, which has its place,`;
     const why = `${who} is declared below openshift-masters:${taker.role}`;

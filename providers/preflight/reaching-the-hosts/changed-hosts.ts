@@ -1,6 +1,7 @@
 /** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
 import type { Judgement, PreflightCheck } from "../../change/judgement.ts";
 import type { Change, World } from "../../change/world.ts";
+import { forgottenBalancerRisk } from "../../ledger/shared-balancers.ts";
 import {
   allWithRole,
   leavesAs,
@@ -19,7 +20,6 @@ import {
   changedRisk,
   changedRiskOf,
   currentIdentities,
-  forgottenBalancerRisk,
   isChangeAccepted,
   isNewMaster,
   undeclaredBalancers,

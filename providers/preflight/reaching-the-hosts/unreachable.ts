@@ -1,4 +1,5 @@
 /** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
+import { balancerWarning } from "../../change/declared-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../change/judgement.ts";
 import { memberOfHost, stayingEtcd } from "../../change/members.ts";
 import { isLeftInCluster } from "../../change/planner.ts";
@@ -118,7 +119,7 @@ function refuseStillRunning(name: string, world: World, change: Change): Refusal
   if (!isAcceptedGone(name, world, change)) return [];
   const { node, serves } = clusterTraceOf(name, world, change);
   if (node?.ready !== true || !serves) return [];
-  const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off`;
+  const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off${balancerWarning(name, change)}`;
   return [new Refusal("gone-host-running", text, { about: name })];
 }
 

@@ -48,6 +48,22 @@ for (const [bind, api] of [
   it(`bind ${bind} is asked at ${api}`, async () =>
     assert.deepEqual(await judged(bind, { [api]: {} }), { api, refused: "", note: undefined }));
 
+for (const [what, places, listening] of [
+  ["answers", { "192.168.55.8:9443": {} }, true],
+  ["is silent", { "192.168.55.8:9443": { ...silent, listening: "" } }, false],
+] as const)
+  it(`a master's own API is not taken for its haproxy, which ${what}`, async () => {
+    const { change } = removalPlanOf(4, [3]);
+    const entry = change.settings.loadBalancers[name];
+    assert.ok(entry?.kind === "haproxy");
+    const parts = { ...balancerParts(name, 4), "config:1": swap(haproxyText(4, false), "*:8443", "*:9443") };
+    const facts = await askAtApiPort({ ...entry, address: "192.168.55.8" }, change, (api) => {
+      const differences = api === "192.168.55.8:9443" ? places[api] : {};
+      return Promise.resolve(balancerFacts(probed({ ...parts, ...differences }), entry.config, api));
+    });
+    assert.deepEqual([facts.api, facts.listening, facts.through.ready], ["192.168.55.8:9443", listening, listening]);
+  });
+
 it("the standby passes, and the preview tells what proves it", async () => {
   const { refused, note = "" } = await judged(shared, { [shared]: standby });
   assert.equal(refused, "");

@@ -4,7 +4,7 @@ import { it } from "node:test";
 import { editInventory } from "../../../providers/openshift/inventory/edit.ts";
 import type { InventoryForm } from "../../../providers/openshift/inventory/model/inventory.ts";
 
-const host = { name: "b", addresses: ["192.0.2.2"], keepsEtcd: true } as const;
+const host = { name: "b", addresses: ["192.0.2.2"], keeps: ["etcd"] } as const;
 const edited = (text: string, form: InventoryForm = "ini"): string => editInventory(text, form, [host]).text;
 const isRefused = (text: string, message: RegExp, form?: InventoryForm): void =>
   assert.throws(() => edited(text, form), { code: "group-shared", message });
@@ -39,4 +39,21 @@ it("is refused where Ansible would reach it otherwise, until its line in [etcd] 
   const nodes = "[nodes]\nb\n[nodes:vars]\nansible_user=ops\nzone=a\n";
   isRefused(`[etcd]\nb\n${nodes}`, /has its ansible_user from a group that it leaves/);
   assert.doesNotMatch(edited(`[etcd]\nb ansible_user=ops\n${nodes}`), /^b$/m);
+});
+
+it("a master that stays a load balancer keeps only [lb], and needs its address there", () => {
+  const master = { ...host, keeps: ["lb"] } as const;
+  const inventory = (lines: string, lb: string): string =>
+    `[masters]\na\n${lines}[etcd:children]\nmasters\n[lb]\n${lb}\n`;
+  const line = "b ansible_host=192.0.2.2 openshift_master_debug_level=4\n";
+  for (const lb of ["b ansible_host=192.0.2.2", "alias ansible_host=192.0.2.2"])
+    assert.equal(editInventory(inventory(line, lb), "ini", [master]).text, inventory("", lb));
+  assert.throws(
+    () => editInventory(inventory(line, "b"), "ini", [master]),
+    /ansible_host .* set that on its line in \[lb\]/,
+  );
+  assert.throws(
+    () => editInventory("[masters]\na\nb\n[lb:children]\nmasters\n", "ini", [master]),
+    /puts it into \[masters\] too/,
+  );
 });

@@ -1,4 +1,4 @@
-/** A host leaves `[etcd]` and stays what it is in the other groups, or the other way round. */
+/** A host leaves only `[etcd]`, or every group but those of the roles that it keeps. */
 import { Refusal } from "../../../text/refusal.ts";
 import { differentKey } from "./compare.ts";
 import { groupWithDescendants } from "./first.ts";
@@ -51,36 +51,55 @@ export function proveLeftEtcd(before: ReadInventory, after: ResolvedInventory, n
     refuse(`only its line there sets ${key}: move that to one of its other lines, or to host_vars`);
 }
 
-/** The groups whose lines a host of etcd keeps: `[etcd]`, those below it, and those that it is in by that anyway. */
-export function groupsKeptWithEtcd(resolved: ResolvedInventory): Set<string> {
-  const above = new Set(["etcd"]);
+/** The group of a role that a retired master or node can keep. */
+export type KeptGroup = "etcd" | "lb";
+
+/** `[etcd] and [lb]` */
+export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
+
+/** The groups whose lines a host keeps: these, those below them, and those that it is in by that anyway. */
+export function groupsKeptWith(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
+  const above = new Set<string>(kept);
   for (const group of above) for (const parent of resolved.groups.get(group)?.parents ?? []) above.add(parent);
-  return new Set(["ungrouped", ...above, ...groupWithDescendants(resolved, "etcd")]);
+  const below = kept.flatMap((group) => groupWithDescendants(resolved, group));
+  return new Set(kept.length === 0 ? [] : ["ungrouped", ...above, ...below]);
 }
 
-/** Variables that mean nothing to a host that is no node. */
-const nodeVariable = /^(?:openshift_node_|openshift_kubelet_|openshift_schedulable$|glusterfs_)/;
+/** Whether a variable of the host's own lines matters to the role. */
+const isNeededBy: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
+  etcd: (key) => !/^(?:openshift_node_|openshift_kubelet_|openshift_schedulable$|glusterfs_)/.test(key),
+  lb: (key) => /^(?:ansible_|(?:r_)?openshift_loadbalancer_|openshift_(?:public_)?(?:ip|hostname)$)/.test(key),
+};
 
-/** Its own variables, and how its groups have Ansible log in to it. */
-const variablesOfMember = ({ own, inherited }: ResolvedHost): Variables =>
+/** Its own variables for these roles, and how its groups have Ansible log in to it. */
+const neededVariables = ({ own, inherited }: ResolvedHost, kept: readonly KeptGroup[]): Variables =>
   new Map([
     ...[...inherited].filter(([key]) => key.startsWith("ansible_")),
-    ...[...own].filter(([key]) => !nodeVariable.test(key)),
+    ...[...own].filter(([key]) => kept.some((group) => isNeededBy[group](key))),
   ]);
 
 /**
- * The name is in `[etcd]` as before, with what it needs there, and has no other role.
+ * The name is in these groups as before, with what it needs there, and has no other role.
  * @throws Refusal that says what to write apart
  */
-export function proveKeptEtcd(before: ResolvedInventory, after: ResolvedInventory, name: string): void {
+export function verifyKeptGroups(
+  before: ResolvedInventory,
+  after: ResolvedInventory,
+  name: string,
+  kept: readonly KeptGroup[],
+): void {
   const [was, now] = [before.hosts.get(name), after.hosts.get(name)];
+  const where = formatGroups(kept);
   const refusal = (why: string): Refusal =>
-    new Refusal("group-shared", `${name} is to stay in [etcd] alone, and ${why}`, { about: name });
-  if (was === undefined || now?.groups.includes("etcd") !== true)
-    throw refusal("would leave [etcd] too, since another group shares its line: write them apart");
-  const role = otherRoles.find((group) => now.groups.includes(group));
+    new Refusal("group-shared", `${name} is to stay in ${where} alone, and ${why}`, { about: name });
+  const lost = kept.filter((group) => now?.groups.includes(group) !== true);
+  if (was === undefined || now === undefined || lost.length > 0)
+    throw refusal(`would leave ${formatGroups(lost)} too, since another group shares its line: write them apart`);
+  const role = [...otherRoles, "etcd"].find(
+    (group) => now.groups.includes(group) && !kept.some((own) => own === group),
+  );
   if (role !== undefined)
-    throw refusal(`its line there puts it into [${role}] too: list the hosts of [etcd] and of [${role}] apart`);
-  const key = differentKey(variablesOfMember(was), variablesOfMember(now));
-  if (key !== undefined) throw refusal(`has its ${key} from a group that it leaves: set that on its line in [etcd]`);
+    throw refusal(`its line there puts it into [${role}] too: list the hosts of ${where} and of [${role}] apart`);
+  const key = differentKey(neededVariables(was, kept), neededVariables(now, kept));
+  if (key !== undefined) throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${where}`);
 }

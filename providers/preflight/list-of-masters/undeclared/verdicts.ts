@@ -5,6 +5,7 @@
  * - it cannot be reached: the administrator decides, by `host-gone:<name>`
  * - it is being added, or cannot be identified: refused, or left alone if nothing of it runs
  */
+import { balancerWarning } from "../../../change/declared-hosts.ts";
 import { missingMasters } from "../../../ansible-inventory/plan-return.ts";
 import { stayingEtcd } from "../../../change/members.ts";
 import type { Change, World } from "../../../change/world.ts";
@@ -123,7 +124,7 @@ function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: C
       return refused(
         "undeclared-working",
         `${undeclaredInWords(undeclared)} is not declared, cannot be reached (${why}), and works: its Node is Ready. ${howToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
-          "or switch it off and wait until its Node is NotReady",
+          `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
       );
     const risk = `host-gone:${undeclared.name}`;
     if (change.settings.acknowledge.includes(risk))
@@ -200,9 +201,17 @@ function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Ch
   )?.[0];
 }
 
+/** The cluster still has it as a master, and only a haproxy is declared with its name and address. */
+function runsDeclaredBalancer(undeclared: UndeclaredHost, { settings }: Change): boolean {
+  const entry = settings.loadBalancers[undeclared.name];
+  if (entry?.kind !== "haproxy" || undeclared.name in settings.nodes || !isAtWork(undeclared)) return false;
+  return canonicalAddress(entry.address) === canonicalAddress(firstAddressOf(undeclared));
+}
+
 function whyUnclear(undeclared: UndeclaredHost, change: Change): string | undefined {
   const other = declaredOtherwise(undeclared, change);
-  if (other !== undefined) return `${other} is declared, as no master, with its name or address`;
+  if (other !== undefined && !runsDeclaredBalancer(undeclared, change))
+    return `${other} is declared, as no master, with its name or address`;
   const reasons = contradictions(undeclared).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("; ");
   if (undeclared.name === "") return "nothing names it";

@@ -1,0 +1,219 @@
+/** A haproxy that runs on a master or a node. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type Ledger, emptyLedger } from "../../providers/ledger/ledger.ts";
+import { requestsOf } from "../../providers/ledger/requests.ts";
+import { checkSettings } from "../../providers/settings.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { editHaproxies, installCluster, installHaproxy, site } from "../../simulator/model/install.ts";
+import { textOf } from "../../simulator/model/machine.ts";
+import { backendText, haproxyCfg, haproxyPath } from "../../simulator/model/texts.ts";
+import { Stack } from "../../simulator/stack.ts";
+import {
+  afterEachKill,
+  assertNoAction,
+  masterName,
+  oneLineOf,
+  quickUp,
+  refusalOfUp,
+  startedOn,
+  textsOfSite,
+} from "./support.ts";
+
+const [first, other, shared, infra] = [masterName(0), masterName(2), masterName(3), site.infra(0).name];
+const fourMasters = [0, 1, 2, 3].map(site.master);
+
+/** Four masters and two routers, with haproxy on the first master, the last master and the first router. */
+function installed(): Stack {
+  const cluster = installCluster({ routers: 2, balancers: 0 });
+  const routers = backendText("router80", [0, 1].map(site.infra), 80);
+  for (const name of [first, shared, infra]) {
+    const text = haproxyCfg(fourMasters, name === first) + routers;
+    installHaproxy(cluster, cluster.machine(name), name === infra ? text : text.replace("*:8443", "*:9443"));
+  }
+  return new Stack(cluster).configure({ retireNodes: true });
+}
+
+let prepared: Promise<Stack> | undefined;
+async function adopted(): Promise<Stack> {
+  prepared ??= (async () => {
+    const stack = installed();
+    await assertNoAction(stack);
+    return stack;
+  })();
+  return (await prepared).copy();
+}
+
+const groupsOf = ({ cluster }: Stack, name: string): string[] =>
+  ["masters", "etcd", "nodes", "routers", "lb"].filter((group) => cluster.inventoryGroup(group).includes(name));
+
+/** The load balancers whose running haproxy has a line for the host. */
+const poolsWith = ({ cluster }: Stack, name: string): string[] =>
+  cluster.balancers
+    .filter(({ haproxy }) => haproxy?.loaded.includes(`${cluster.machine(name).address}:`))
+    .map((balancer) => balancer.name);
+
+function assertOnlyBalancer(stack: Stack, name: string): void {
+  assert.deepEqual(groupsOf(stack, name), ["lb"]);
+  assert.deepEqual(poolsWith(stack, name), []);
+  assert.deepEqual(startedOn(stack.cluster.machine(name)), []);
+  assert.equal(stack.cluster.findNode(name), undefined);
+}
+
+describe("haproxy on a master", () => {
+  it("is edited when another master is retired", async () => {
+    const stack = await adopted();
+    await stack.deleteLine(other).mustUp();
+    assert.deepEqual([poolsWith(stack, other), groupsOf(stack, other)], [[], []]);
+    assert.deepEqual(poolsWith(stack, shared), [first, shared, infra]);
+    await assertNoAction(stack);
+  });
+
+  for (const name of [first, shared])
+    it(`keeps running when ${name} is retired, and the master can return`, async () => {
+      const stack = await adopted();
+      const before = textOf(stack.cluster.machine(name), haproxyPath);
+      const { plan } = await stack.deleteLine(name, "masters").mustUp();
+
+      assert.match(oneLineOf(plan), /keep \S+ running: it is still a declared load/);
+      assertOnlyBalancer(stack, name);
+      await assertNoAction(stack);
+
+      await stack.waitDays(3).putLine(name).mustUp();
+      assert.deepEqual(groupsOf(stack, name), ["masters", "etcd", "nodes", "lb"]);
+      assert.equal(stack.cluster.machine(name).haproxy?.loaded, before);
+      await assertNoAction(stack);
+    });
+
+  it("a retirement that is killed is finished, or reversed", async () => {
+    const start = await adopted();
+    const pools = poolsWith(start, shared);
+    await afterEachKill(start.deleteLine(shared, "masters"), async (stack) => {
+      const reversed = stack.copy().putLine(shared);
+      await quickUp(stack);
+      assertOnlyBalancer(stack, shared);
+      await quickUp(reversed);
+      assert.deepEqual(poolsWith(reversed, shared), pools);
+      assert.deepEqual(groupsOf(reversed, shared), ["masters", "etcd", "nodes", "lb"]);
+    });
+  });
+
+  it("a return that is killed is finished", async () => {
+    const start = (await adopted()).deleteLine(shared, "masters");
+    await quickUp(start);
+    await afterEachKill(start.putLine(shared), async (stack) => {
+      await quickUp(stack);
+      // the restarts of the APIs may wait for a further run
+      await quickUp(stack);
+      assert.deepEqual(poolsWith(stack, shared), [first, shared, infra]);
+      assert.deepEqual(groupsOf(stack, shared), ["masters", "etcd", "nodes", "lb"]);
+    });
+  });
+
+  it("is still edited after its own master was retired", async () => {
+    const stack = (await adopted()).deleteLine(shared, "masters");
+    await quickUp(stack);
+    await stack.deleteLine(other).acknowledge("below-three-masters", "even-members").mustUp();
+    assert.deepEqual(poolsWith(stack, other), []);
+    assertOnlyBalancer(stack, shared);
+  });
+
+  for (const step of ["cordon", "remove-member"] as const)
+    it(`a retirement that is killed after ${step} is finished without its state`, async () => {
+      const stack = (await adopted()).deleteLine(shared, "masters");
+      await quickUp(stack, killAt(step, "after"));
+      await stack.restoreState().mustUp();
+      assertOnlyBalancer(stack, shared);
+    });
+
+  it("a working master that is declared only as a load balancer is not retired", async () =>
+    assert.match(await refusalOfUp(installed().deleteLine(shared, "masters")), /is not declared and is a master/));
+
+  it("deleting both lines needs balancer-forgotten", async () => {
+    const stack = (await adopted()).deleteLine(shared);
+    assert.match(await refusalOfUp(stack), /balancer-forgotten:master-3\.example\.com/);
+    await stack.acknowledge(`balancer-forgotten:${shared}`).mustUp();
+    assert.deepEqual([groupsOf(stack, shared), poolsWith(stack, shared)], [[], [shared]]);
+    await stack.deleteLine(other).acknowledge("below-three-masters", "even-members").mustUp();
+  });
+
+  it("deleting only its line changes nothing, and is remembered for the next retirement", async () => {
+    const stack = (await adopted()).deleteLine(shared, "loadBalancers");
+    await assertNoAction(stack);
+    assert.match(await refusalOfUp(stack.deleteLine(other)), /balancer-forgotten:master-3\.example\.com/);
+  });
+
+  it("a line that moves from masters to loadBalancers is still refused", async () => {
+    const stack = (await adopted()).deleteLine(other).putLine(other, {}, "loadBalancers");
+    assert.match(await refusalOfUp(stack), /still works as a master.* run `pulumi up` with both lines/);
+  });
+
+  for (const [what, from, to, refusal] of [
+    ["binds the API's port", "*:9443", "192.168.55.7:8443", /binds 192\.168\.55\.7:8443 .* uses the same port/],
+    [
+      "reaches its own API on loopback",
+      "192.168.55.21:",
+      "127.0.0.1:",
+      /as 127\.0\.0\.1:8443.* write 192\.168\.55\.21/,
+    ],
+  ] as const)
+    it(`is refused if it ${what}`, async () => {
+      const stack = installed();
+      const machine = stack.cluster.machine(shared);
+      installHaproxy(stack.cluster, machine, textOf(machine, haproxyPath).replace(from, to));
+      assert.match(await refusalOfUp(stack), refusal);
+    });
+
+  it("is refused if `api` is the master's own API", async () => {
+    const stack = installed();
+    Object.assign(stack.config.loadBalancers[shared] ?? {}, { api: "192.168.55.21:8443" });
+    assert.match(await refusalOfUp(stack), /is this master's own API, not haproxy/);
+  });
+
+  it("keeps the line of a local service on loopback", async () => {
+    const stack = await adopted();
+    editHaproxies(stack.cluster, (text) => `${text}\nbackend metrics\n    server local 127.0.0.1:9100\n`);
+    await stack.deleteLine(shared, "masters").mustUp();
+    assert.match(textOf(stack.cluster.machine(shared), haproxyPath), /127\.0\.0\.1:9100/);
+  });
+});
+
+describe("haproxy on a node", () => {
+  const retiring = async (): Promise<Stack> =>
+    (await adopted()).deleteLine(infra, "nodes").acknowledge(`lost-replicas:${infra}`);
+
+  it("keeps running when the node is retired", async () => {
+    const stack = await retiring();
+    const { plan } = await stack.mustUp();
+    assert.match(oneLineOf(plan), /keep \S+ running: it is still a declared load balancer/);
+    assertOnlyBalancer(stack, infra);
+    await assertNoAction(stack);
+    await stack.deleteLine(other).mustUp();
+    assert.deepEqual(poolsWith(stack, other), []);
+  });
+
+  it("a retirement that is killed is finished", async () =>
+    afterEachKill(await retiring(), async (stack) => {
+      await quickUp(stack);
+      assertOnlyBalancer(stack, infra);
+    }));
+
+  it("a line that moves from nodes to loadBalancers retires nothing", async () => {
+    const stack = installed().deleteLine(infra, "loadBalancers");
+    await quickUp(stack);
+    const before = textsOfSite(stack.cluster);
+    await assertNoAction(stack.deleteLine(infra).putLine(infra, {}, "loadBalancers"));
+    assert.deepEqual(textsOfSite(stack.cluster), before);
+  });
+
+  it("the deleted line is a request only if the host had both lines", () => {
+    const { config } = installed().deleteLine(infra, "nodes");
+    const { address } = site.infra(0);
+    const retired = (record: Ledger["hosts"][string]): string[] =>
+      requestsOf({ ...emptyLedger, hosts: { [infra]: record } }, checkSettings({ ...config }))
+        .filter(({ kind }) => kind === "retire node")
+        .map(({ name }) => name);
+    assert.deepEqual(retired({ node: { address }, sharedBalancer: address }), [infra]);
+    assert.deepEqual(retired({ node: { address } }), []);
+  });
+});

@@ -95,9 +95,10 @@ const helpOfOwn = {
   --yes          confirm the fingerprints that are shown
 It writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore; known_hosts
 where ssh lacks host keys; and state/ unless you are logged in to a backend.
-The log-in comes from the inventory, host_vars and group_vars, then ansible.cfg;
-one bastion from ProxyJump, -J or ProxyCommand ssh -W in Ansible's arguments for
-ssh; ssh.config is set where the log-in needs ~/.ssh/config or the file of -F.
+The log-in comes from the inventory, host_vars and group_vars, then ANSIBLE_*
+variables and ansible.cfg; one bastion from ProxyJump, -J or ProxyCommand ssh -W
+in Ansible's arguments for ssh; ssh.config is set where the log-in needs
+~/.ssh/config or the file of -F.
 A host's address is that in the kubernetes service, else openshift_ip, else its
 Node's, else the one nearest to the masters.`,
     example: "--inventory /etc/ansible/hosts",

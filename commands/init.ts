@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { defaultInventory } from "../providers/ansible-inventory/look-default.ts";
+import { defaultInventory, expandAnsiblePath } from "../providers/ansible-inventory/look-default.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { flagOption, stackName, stackOption, textOption, withUsage } from "./command-line.ts";
@@ -24,7 +24,13 @@ const initOptions = (words: readonly string[]): InitOptions =>
     const options = { inventory: textOption, stack: stackOption, user: textOption, key: textOption, yes: flagOption };
     const { values } = parseArgs({ args: [...words], options });
     const { inventory = defaultInventory().path, user, key, yes } = values;
-    return { inventory: resolve(inventory), stack: stackName(values.stack) ?? "prod", user, key, yes };
+    return {
+      inventory: resolve(expandAnsiblePath(inventory)),
+      stack: stackName(values.stack) ?? "prod",
+      user,
+      key,
+      yes,
+    };
   });
 
 export async function initCommand(words: readonly string[]): Promise<number> {

@@ -1,4 +1,6 @@
 /** How Ansible logs in to a host, from its variables, and what of that cannot be taken over. */
+import { expandAnsiblePath } from "../../providers/ansible-inventory/look-default.ts";
+import { isUnexpandedPath } from "../../providers/openshift/inventory/ansible-cfg.ts";
 import { connectionVariables, passwordVariables } from "../../providers/openshift/inventory/variables/values.ts";
 import {
   type SshArguments,
@@ -58,6 +60,9 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   if (port !== undefined && !hasPort)
     notTaken.push("the port in the arguments for ssh, which is invalid: set ssh.port");
   const key = read("key", "set ssh.privateKeyPath") ?? ssh?.options.get("identityfile");
+  const hasKey = key !== undefined && !isUnexpandedPath(expandAnsiblePath(key));
+  if (key !== undefined && !hasKey)
+    notTaken.push("the path of the key, which has an unset variable or another user's home: set ssh.privateKeyPath");
   const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "set ssh.become") ?? "") && user !== "root";
   if (become) read("becomeMethod", "only `sudo -n` is used", /^(?:ansible\.builtin\.)?sudo$/);
   read("connection", "every host is reached by SSH", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
@@ -77,7 +82,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
       ...(user !== undefined && { user }),
       ...(hasPort && { port: Number(port) }),
       become,
-      ...(key !== undefined && { privateKeyPath: key }),
+      ...(hasKey && { privateKeyPath: key }),
       ...(bastion !== undefined && { bastion }),
     },
     sshConfig: ssh?.options.get("-F"),

@@ -1,10 +1,15 @@
 /** The hosts of a cluster as its Ansible inventory tells them. */
+import { dirname, resolve } from "node:path";
+import { groupBy } from "../../providers/collections.ts";
 import type { Inventories } from "../../providers/openshift/inventory/files.ts";
+import { ansibleHostIn, declarationsOfName } from "../../providers/openshift/inventory/model/host-names.ts";
 import { variableOf } from "../../providers/openshift/inventory/model/resolve.ts";
 import { valueAsText } from "../../providers/openshift/inventory/variables/values.ts";
+import { administratorsEnvironment } from "../../providers/remote/machine/local-host.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { firstOfList } from "../../providers/text/quote.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
+import { renderTemplates } from "./templates.ts";
 
 /** Where a host is declared, and its group in the inventory. */
 const groupOfKind = [
@@ -19,31 +24,58 @@ export type InventoryGroup = (typeof groupOfKind)[number][0];
 export const hostsAtOnce = 20;
 
 export interface InventoryHost extends AnsibleAccess {
-  readonly kind: InventoryGroup;
+  /** The lists that get its line. */
+  readonly kinds: readonly InventoryGroup[];
+  /** As it is declared. */
   readonly name: string;
+  /** As the inventory has it. */
+  readonly listedAs: string;
+  /** Its `ansible_host` as it is written; empty without one. */
+  readonly ansibleHost: string;
 }
 
+/** A master's line covers its etcd member and its Node. */
+export const kindsToDeclare = (all: readonly InventoryGroup[]): InventoryGroup[] =>
+  groupOfKind
+    .map(([kind]) => kind)
+    .filter((kind) => all.includes(kind) && !(all.includes("masters") && (kind === "etcd" || kind === "nodes")));
+
+/** The nearest name that the configuration accepts. */
+const declarableName = (name: string): string =>
+  name
+    .toLowerCase()
+    .split(".")
+    .map((label) => label.replaceAll(/[^a-z0-9-]/g, "-").replaceAll(/^-+|-+$/g, ""))
+    .filter((label) => label !== "")
+    .join(".");
+
 /**
- * Each host once, by the first of its groups: a master is not listed as a node too.
- * @param defaults of `ansible.cfg`, for variables that the inventory does not set
+ * Each name once, with all its roles; masters come first.
+ * @param defaults of `ansible.cfg` and the environment, for variables that the inventory does not set
  */
 export function hostsOfInventory(
-  { resolved }: Inventories,
+  { resolved, inventory, files }: Inventories,
   defaults: ReadonlyMap<string, string> = new Map(),
 ): InventoryHost[] {
-  const listed = new Set<string>();
-  return groupOfKind.flatMap(([kind, group]) =>
-    (resolved.groups.get(group)?.hosts ?? []).flatMap((name): InventoryHost[] => {
-      const host = resolved.hosts.get(name);
-      if (host === undefined || listed.has(name)) return [];
-      listed.add(name);
-      const valueOf = (variable: string): string | undefined => {
-        const value = variableOf(host, variable);
-        return value === undefined ? (defaults.get(variable) ?? "") : valueAsText(value);
-      };
-      return [{ kind, name, ...ansibleAccess(name, valueOf) }];
-    }),
+  const listings = groupOfKind.flatMap(([kind, group]) =>
+    (resolved.groups.get(group)?.hosts ?? []).map((name) => ({ kind, name })),
   );
+  const environment = administratorsEnvironment();
+  return [...groupBy(listings, ({ name }) => name)].flatMap(([name, some]): InventoryHost[] => {
+    const host = resolved.hosts.get(name);
+    if (host === undefined) return [];
+    const file = declarationsOfName(inventory, name)[0]?.file ?? files[0]?.path ?? "";
+    const magicVariables = { inventory_dir: dirname(resolve(file)), inventory_hostname: name };
+    const valueOf = (variable: string): string | undefined => {
+      const value = variableOf(host, variable);
+      if (value === undefined) return defaults.get(variable) ?? "";
+      const text = valueAsText(value);
+      return text && renderTemplates(text, magicVariables, environment);
+    };
+    const kinds = kindsToDeclare(some.map(({ kind }) => kind));
+    const ansibleHost = ansibleHostIn(new Map([...host.inherited, ...host.own, ...host.beside]));
+    return [{ kinds, name: declarableName(name), listedAs: name, ansibleHost, ...ansibleAccess(name, valueOf) }];
+  });
 }
 
 export const targetAsAnsible = ({ name, reached, logIn }: InventoryHost): SshTarget => ({

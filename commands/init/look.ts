@@ -34,7 +34,7 @@ export async function findRoutes(hosts: readonly InventoryHost[], settings: SshS
     routed.map(async ({ host, route }) => {
       if ((route.through ?? route.proxyCommand) !== undefined) return { ...host, route, ssh: route.address };
       if (host.isWayUnknown) return { ...host, route: undefined, ssh: route.address };
-      const ssh = await resolveHost(route.address, host.name);
+      const ssh = await resolveHost(route.address, host.listedAs);
       // ssh's configuration knows it by Ansible's word
       if (settings.config !== undefined) return { ...host, route, ssh };
       const resolved = { ...host, reached: ssh, ssh };
@@ -64,18 +64,24 @@ export async function lookAtAddresses(routed: readonly RoutedHost[], settings: S
   const routes = new SshRoutes(settings);
   try {
     const hosts = await runConcurrently(routed, hostsAtOnce, (host) => askForAddresses(host, connections));
-    const masters = hosts.filter(({ kind }) => kind === "masters");
+    const masters = hosts.filter(({ kinds }) => kinds.includes("masters"));
     const cluster = await askForCluster(masters, connections);
     const near = masters[0] && clusterAddress(masters[0], cluster, undefined).address;
-    return await runConcurrently(hosts, hostsAtOnce, async (host) => {
-      const { kind, name, logIn, reached, unreachable } = host;
+    const lines = await runConcurrently(hosts, hostsAtOnce, async (host) => {
+      const { kinds, name, logIn, reached, unreachable } = host;
       const { address, guess } = clusterAddress(host, cluster, near);
       const isSameWay = await leadsSameWay(host, address, routes);
-      return {
-        ...{ kind, name, address, logIn: { ...(!isSameWay && { sshAddress: reached }), ...logIn } },
+      return kinds.map((kind): HostLine => ({
+        ...{
+          kind,
+          name,
+          address: address.toLowerCase(),
+          logIn: { ...(!isSameWay && { sshAddress: reached }), ...logIn },
+        },
         guess: unreachable === undefined ? guess : `could not be asked: ${unreachable}`,
-      };
+      }));
     });
+    return lines.flat();
   } finally {
     await connections.close();
   }

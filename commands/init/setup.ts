@@ -1,5 +1,6 @@
 /** Works out a stack's configuration from an inventory and its hosts, and tells what it could not take over. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { parse } from "yaml";
 import { defaultLogIn } from "../../providers/ansible-inventory/look-default.ts";
 import { askForInventory } from "../../providers/ansible-inventory/look.ts";
 import { groupBy } from "../../providers/collections.ts";
@@ -7,14 +8,15 @@ import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/openshift/inventory/variables/notes.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
-import { isHostName } from "../../providers/settings.ts";
 import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import { Refusal, messageOf } from "../../providers/text/refusal.ts";
 import { withProgress } from "../../tools/say.ts";
-import { type ProjectSetup, portablePath } from "./files.ts";
+import { settingsFromConfig } from "../stack-settings.ts";
+import { type ProjectSetup, configText, portablePath } from "./files.ts";
 import { confirmedKeys } from "./host-keys.ts";
 import { type InventoryHost, hostsOfInventory, scaleUpNotes } from "./hosts.ts";
 import { findRoutes, lookAtAddresses } from "./look.ts";
+import { mergeAliases, renamingNotes, requireDeclarableNames } from "./machines.ts";
 import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
 
 /** Writes nothing but the confirmed host keys. @throws Refusal */
@@ -26,7 +28,9 @@ export async function findProjectSetup(options: LogInChoice & { readonly yes: bo
   };
   const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, tell), options);
   tell(notesOnHosts(listed, ({ notTaken }) => notTaken.map((what) => `not taken over from Ansible: ${what}`)));
-  const routed = await findRoutes(listed, settings);
+  const everyName = await findRoutes(listed, settings);
+  const routed = mergeAliases(everyName);
+  requireDeclarableNames(routed);
   tell(notesOnHosts(routed, ({ route }) => (route === undefined ? [] : ignoredOnRoute(route))));
   const keys = await confirmedKeys(
     routed.flatMap(({ route }) => route ?? []),
@@ -37,7 +41,25 @@ export async function findProjectSetup(options: LogInChoice & { readonly yes: bo
   const ssh = { ...settings, ...(keys !== undefined && { knownHosts: ownKnownHosts }) };
   const hosts = await withProgress("asking the hosts for their addresses", () => lookAtAddresses(routed, ssh));
   for (const note of notesOnHosts(hosts, ({ guess }) => (guess === undefined ? [] : [guess]))) console.log(note);
-  return { inventory: portablePath(options.inventory), ssh, comments, hosts, notes };
+  tell(renamingNotes(everyName, hosts));
+  const setup = { inventory: portablePath(options.inventory), ssh, comments, hosts, notes };
+  requireValidConfig(setup);
+  return setup;
+}
+
+/** Reads the configuration as the next command will. @throws Refusal with each problem */
+function requireValidConfig(setup: ProjectSetup): void {
+  const { config } = parse(configText(setup)) as { config: Record<string, unknown> };
+  try {
+    settingsFromConfig(config, {});
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    const problems = error.message.split("\n").slice(1).join("\n");
+    throw new Refusal(
+      "settings",
+      `the inventory gives an invalid configuration, so the project was not written:\n${problems}\nCorrect these hosts in the inventory (ansible_host, openshift_ip) and run this again`,
+    );
+  }
 }
 
 /** @throws Refusal for an inventory that cannot be read, or has no master */
@@ -53,9 +75,7 @@ async function listHosts(path: string, tell: (notes: readonly string[]) => void)
     tell([`no log-in is taken over from ansible.cfg: ${messageOf(error)}`]);
   }
   const hosts = hostsOfInventory(all, defaults);
-  const misnamed = "a declared name has only small letters, digits, - and dots: rename it in the configuration";
-  tell(notesOnHosts(hosts, ({ name }) => (isHostName(name) ? [] : [misnamed])));
-  if (hosts.some(({ kind }) => kind === "masters")) return hosts;
+  if (hosts.some(({ kinds }) => kinds.includes("masters"))) return hosts;
   throw new Refusal("usage", `${path} has no host in [masters]: name the cluster's inventory with --inventory`);
 }
 
@@ -66,7 +86,7 @@ function notesOnHosts<Host extends { readonly name: string }>(
 ): string[] {
   const all = hosts.flatMap((host) => notesOf(host).map((note) => ({ note, name: host.name })));
   return [...groupBy(all, ({ note }) => note)].map(([note, about]) => {
-    const names = about.map(({ name }) => name);
+    const names = [...new Set(about.map(({ name }) => name))];
     return `${firstOfList(names, 3)}: ${note}`;
   });
 }

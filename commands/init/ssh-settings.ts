@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { userInfo } from "node:os";
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { foldersNear } from "../../providers/ansible-inventory/look-default.ts";
+import { expandAnsiblePath, foldersNear } from "../../providers/ansible-inventory/look-default.ts";
 import { filterKeys } from "../../providers/collections.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
@@ -79,8 +79,9 @@ function withChoice(logIn: AnsibleLogIn, choice: LogInChoice): AnsibleLogIn {
 
 /** A relative path starts where Ansible is run: here, or near the inventory. */
 function locate(path: string, { inventory }: LogInChoice): string {
-  const candidates = foldersNear(inventory).map((folder) => resolve(folder, expandHome(path)));
-  return portablePath(candidates.find((candidate) => existsSync(candidate)) ?? resolve(expandHome(path)));
+  const expanded = expandAnsiblePath(path);
+  const candidates = foldersNear(inventory).map((folder) => resolve(folder, expanded));
+  return portablePath(candidates.find((candidate) => existsSync(candidate)) ?? resolve(expanded));
 }
 
 /** The hosts with their bastions' users; undefined where ssh's configuration is not needed, or cannot be read. */

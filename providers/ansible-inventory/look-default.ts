@@ -1,13 +1,22 @@
 /** The inventory and the log-in that Ansible takes on this machine when it is told none. */
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { homedir } from "node:os";
+import { homedir, userInfo } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { largestFile } from "../openshift/host/framed-answers.ts";
-import { inventoryOfAnsibleCfg, logInOfAnsibleCfg, singleInventory } from "../openshift/inventory/ansible-cfg.ts";
+import {
+  type Environment,
+  expandVariables,
+  inventoryOfAnsibleCfg,
+  isUnexpandedPath,
+  logInOfAnsibleCfg,
+  logInOfEnvironment,
+  requireExpandedInventory,
+  singleInventory,
+} from "../openshift/inventory/ansible-cfg.ts";
 import { Refusal } from "../text/refusal.ts";
 
 export interface AnsibleSurroundings {
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly environment: Environment;
   /** Where pulumi runs: the checkout. */
   readonly folder: string;
   readonly home: string;
@@ -33,9 +42,14 @@ const surroundingsOfProcess = (): AnsibleSurroundings => ({
  * (unless everybody may write there), the home, the system. @throws Refusal unless it names one path
  */
 export function defaultInventory(surroundings: AnsibleSurroundings = surroundingsOfProcess()): DefaultInventory {
+  const locate = (value: string, from: string, source: string): string => {
+    const expanded = expandAnsiblePath(value, surroundings);
+    requireExpandedInventory(expanded, source);
+    return resolve(from, expanded);
+  };
   const named = surroundings.environment["ANSIBLE_INVENTORY"];
   if (named !== undefined && named !== "") {
-    const path = expandPath(singleInventory(named, "ANSIBLE_INVENTORY"), surroundings.folder, surroundings.home);
+    const path = locate(singleInventory(named, "ANSIBLE_INVENTORY"), surroundings.folder, "ANSIBLE_INVENTORY");
     return { path, through: "which ANSIBLE_INVENTORY of pulumi's environment names" };
   }
   const { config, passedOver } = findAnsibleCfg(surroundings);
@@ -45,7 +59,7 @@ export function defaultInventory(surroundings: AnsibleSurroundings = surrounding
   const value = inventoryOfAnsibleCfg(readAnsibleCfg(config), config);
   return value === undefined
     ? { path: system, through: `Ansible's default: ${config} names none${besides}` }
-    : { path: expandPath(value, dirname(config), surroundings.home), through: `which ${config} names${besides}` };
+    : { path: locate(value, dirname(config), config), through: `which ${config} names${besides}` };
 }
 
 /** Where Ansible may be run for an inventory: here, or near it. */
@@ -56,20 +70,17 @@ export const foldersNear = (inventory: string): string[] => [
   dirname(dirname(inventory)),
 ];
 
-/** See `logInOfAnsibleCfg`; as if Ansible ran in the first of these folders that has the file. @throws Refusal */
+/** From the environment and `ansible.cfg`, as if Ansible ran in the first of these folders that has the file. @throws Refusal */
 export function defaultLogIn(inventory: string): Map<string, string> {
   const surroundings = surroundingsOfProcess();
   const hasOwn = (folder: string): boolean => folder !== surroundings.system && existsSync(join(folder, "ansible.cfg"));
-  const { config } = findAnsibleCfg({
-    ...surroundings,
-    folder: foldersNear(inventory).find(hasOwn) ?? surroundings.folder,
-  });
-  if (config === undefined) return new Map();
-  const logIn = logInOfAnsibleCfg(readAnsibleCfg(config), config);
-  const key = logIn.get("ansible_private_key_file") ?? "";
-  return key === ""
-    ? logIn
-    : logIn.set("ansible_private_key_file", expandPath(key, dirname(config), surroundings.home));
+  const there = { ...surroundings, folder: foldersNear(inventory).find(hasOwn) ?? surroundings.folder };
+  const { config } = findAnsibleCfg(there);
+  const logIn = config === undefined ? new Map<string, string>() : logInOfAnsibleCfg(readAnsibleCfg(config), config);
+  const key = expandAnsiblePath(logIn.get("ansible_private_key_file") ?? "", there);
+  if (config !== undefined && key !== "")
+    logIn.set("ansible_private_key_file", isUnexpandedPath(key) ? key : resolve(dirname(config), key));
+  return new Map([...logIn, ...logInOfEnvironment(surroundings.environment)]);
 }
 
 function readAnsibleCfg(path: string): string {
@@ -88,7 +99,7 @@ function findAnsibleCfg(surroundings: AnsibleSurroundings): {
   const candidates = [
     ...(given === undefined || given === ""
       ? []
-      : [inFolder(expandPath(given, surroundings.folder, surroundings.home))]),
+      : [inFolder(resolve(surroundings.folder, expandAnsiblePath(given, surroundings)))]),
     ...(isOpen ? [] : [inCheckout]),
     join(surroundings.home, ".ansible.cfg"),
     join(surroundings.system, "ansible.cfg"),
@@ -99,5 +110,15 @@ function findAnsibleCfg(surroundings: AnsibleSurroundings): {
 const inFolder = (path: string): string =>
   existsSync(path) && statSync(path).isDirectory() ? join(path, "ansible.cfg") : path;
 
-const expandPath = (path: string, from: string, home: string): string =>
-  resolve(from, path === "~" || path.startsWith("~/") ? join(home, path.slice(1)) : path);
+/** Expands `{{CWD}}`, environment variables and the user's own `~`, as Ansible does in the paths of its settings. */
+export function expandAnsiblePath(
+  path: string,
+  { environment, folder, home }: AnsibleSurroundings = surroundingsOfProcess(),
+): string {
+  const expanded = expandVariables(path.split("{{CWD}}").join(folder), { HOME: home, ...environment });
+  const [tilde, user = ""] = /^~([^/]*)/.exec(expanded) ?? [];
+  if (tilde === undefined) return expanded;
+  const rest = expanded.slice(tilde.length);
+  if (user === "") return join(home, rest);
+  return user === userInfo().username ? join(userInfo().homedir, rest) : expanded;
+}

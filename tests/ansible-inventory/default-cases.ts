@@ -85,6 +85,19 @@ export const defaultInventoryCases: Case[] = [
   },
 ];
 
+for (const [value, path] of [
+  ["$HOME/hosts", "home/hosts"],
+  ["${SITE}/hosts", "site/hosts"],
+  ["{{CWD}}/hosts", "checkout/hosts"],
+] as const)
+  defaultInventoryCases.push({
+    what: `the path ${value}`,
+    files: { "other/ansible.cfg": cfgWithInventory(value) },
+    environment: { SITE: "@/site", CONFIGS: "@/other", ANSIBLE_CONFIG: "$CONFIGS/ansible.cfg" },
+    path,
+    through: /other/,
+  });
+
 /** Spelt as `configparser` takes them. */
 const spellings: [what: string, text: string][] = [
   ["a colon", "[defaults]\ninventory: ./hosts\n"],

@@ -28,15 +28,15 @@ m[0:1].example.com
 const sampleHosts = hostsOfInventory(readInventories([{ path: "/etc/ansible/hosts", text: sampleInventory }]));
 
 describe("hosts of an inventory", () => {
-  it("each once, by the first of its groups, where Ansible reaches it", () =>
+  it("each once, with its roles, where Ansible reaches it", () =>
     assert.deepEqual(
-      sampleHosts.map(({ kind, name, reached, own }) => [kind, name, reached, own]),
+      sampleHosts.map(({ kinds, name, reached, own }) => [kinds.join(), name, reached, own]),
       [
         ["masters", "m0.example.com", "10.99.0.8", undefined],
         ["masters", "m1.example.com", "10.99.0.9", "192.168.55.9"],
         ["etcd", "etcd-1", "10.99.0.41", undefined],
         ["loadBalancers", "lb.example.com", "lb.example.com", undefined],
-        ["nodes", "node 1", "node 1", undefined],
+        ["nodes", "node-1", "node 1", undefined],
       ],
     ));
 

@@ -2,14 +2,14 @@
  * The inventory and the log-in that an `ansible.cfg` names, read as Ansible does: with Python's `configparser`.
  * The `ini` package misreads this format: it has no `key: value` or continuation lines, and cuts a value at any `#`.
  */
+import { ownValue } from "../../collections.ts";
 import { Refusal } from "../../text/refusal.ts";
 
 const remedy = "name a file or folder in openshift-masters:inventory.path";
 
 /**
  * The value of `inventory` in `[defaults]`; undefined when it is not set.
- * @throws Refusal when Ansible could not read the file, when it names several inventories, or one that only Ansible
- *   itself could find
+ * @throws Refusal when Ansible could not read the file, or when it names no single inventory
  */
 export function inventoryOfAnsibleCfg(text: string, path: string): string | undefined {
   const named = cfgOptions(text, path).filter(({ key }) => key === "inventory");
@@ -27,16 +27,41 @@ export function inventoryOfAnsibleCfg(text: string, path: string): string | unde
   return value === undefined ? undefined : singleInventory(value, path);
 }
 
-const variableOfOption = new Map([
-  ["defaults remote_user", "ansible_user"],
-  ["defaults remote_port", "ansible_port"],
-  ["defaults private_key_file", "ansible_private_key_file"],
-  ["privilege_escalation become", "ansible_become"],
-  ["privilege_escalation become_method", "ansible_become_method"],
-  ["ssh_connection ssh_args", "ansible_ssh_args"],
-  ["ssh_connection ssh_common_args", "ansible_ssh_common_args"],
-  ["ssh_connection ssh_extra_args", "ansible_ssh_extra_args"],
-]);
+/** Each log-in variable, with the option and the environment variable that apply where the inventory does not set it. */
+const logInSettings = [
+  ["ansible_user", "defaults remote_user", "ANSIBLE_REMOTE_USER"],
+  ["ansible_port", "defaults remote_port", "ANSIBLE_REMOTE_PORT"],
+  ["ansible_private_key_file", "defaults private_key_file", "ANSIBLE_PRIVATE_KEY_FILE"],
+  ["ansible_become", "privilege_escalation become", "ANSIBLE_BECOME"],
+  ["ansible_become_method", "privilege_escalation become_method", "ANSIBLE_BECOME_METHOD"],
+  ["ansible_ssh_args", "ssh_connection ssh_args", "ANSIBLE_SSH_ARGS"],
+  ["ansible_ssh_common_args", "ssh_connection ssh_common_args", "ANSIBLE_SSH_COMMON_ARGS"],
+  ["ansible_ssh_extra_args", "ssh_connection ssh_extra_args", "ANSIBLE_SSH_EXTRA_ARGS"],
+] as const;
+
+const variableOfOption = new Map<string, string>(logInSettings.map(([variable, option]) => [option, variable]));
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The same as `logInOfAnsibleCfg`, for the environment, which overrides the file. */
+export const logInOfEnvironment = (environment: Environment): Map<string, string> =>
+  new Map(
+    logInSettings.flatMap(([variable, , name]): [string, string][] => {
+      const value = ownValue(environment, name);
+      return value === undefined ? [] : [[variable, value]];
+    }),
+  );
+
+/** Expands `$NAME` and `${NAME}` as Python's `os.path.expandvars` does: a variable that is not set stays. */
+export const expandVariables = (path: string, environment: Environment): string =>
+  path.replaceAll(
+    /\$(?:(\w+)|\{([^}]*)\})/g,
+    (written, plain: string | undefined, braced: string | undefined) =>
+      ownValue(environment, plain ?? braced ?? "") ?? written,
+  );
+
+/** An expanded path still has a variable that is not set, or another user's home. */
+export const isUnexpandedPath = (path: string): boolean => /^~[^/]|\$[\w{]/.test(path);
 
 /** How it logs in, by the names of the variables that override it. @throws Refusal if Ansible could not read it */
 export const logInOfAnsibleCfg = (text: string, path: string): Map<string, string> =>
@@ -109,15 +134,19 @@ export function singleInventory(value: string, source: string): string {
       "ansible-cfg",
       `${source} names ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} (${value}), and one is edited: ${remedy}`,
     );
-  if (/[{}$]/.test(value))
-    throw new Refusal(
-      "ansible-cfg",
-      `${source} names the inventory ${value}, which only Ansible can resolve: ${remedy}`,
-    );
   if (/["'\n]/.test(value))
     throw new Refusal(
       "ansible-cfg",
       `${source} names the inventory ${value.replaceAll("\n", " ")}, and Ansible takes quotes and further lines for a part of the name: write the path alone`,
     );
   return value;
+}
+
+/** @param expanded the value after its variables were expanded @throws Refusal if some are left */
+export function requireExpandedInventory(expanded: string, source: string): void {
+  if (/[{}]/.test(expanded) || isUnexpandedPath(expanded))
+    throw new Refusal(
+      "ansible-cfg",
+      `${source} names the inventory ${expanded}, which has a template, an unset variable or another user's home: ${remedy}`,
+    );
 }

@@ -1,0 +1,15 @@
+/** The Jinja expressions in an inventory's values that can be evaluated without Ansible. */
+import { ownValue } from "../../providers/collections.ts";
+import type { Environment } from "../../providers/openshift/inventory/ansible-cfg.ts";
+
+const envLookup = /^lookup\(\s*(["'])(?:ansible\.builtin\.)?env\1\s*,\s*(["'])(\w+)\2\s*\)$/;
+
+/**
+ * Replaces `{{ name }}` and `{{ lookup('env', 'NAME') }}`. Any other expression stays, and so does the lookup of a
+ * variable that is not set here: it may be set where Ansible runs.
+ */
+export const renderTemplates = (value: string, variables: Environment, environment: Environment): string =>
+  value.replaceAll(/\{\{([^{}]*)\}\}/g, (written, inner: string) => {
+    const [, , , name] = envLookup.exec(inner.trim()) ?? [];
+    return (name === undefined ? ownValue(variables, inner.trim()) : ownValue(environment, name)) ?? written;
+  });

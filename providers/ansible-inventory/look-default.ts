@@ -70,7 +70,10 @@ export const foldersNear = (inventory: string): string[] => [
   dirname(dirname(inventory)),
 ];
 
-/** From the environment and `ansible.cfg`, as if Ansible ran in the first of these folders that has the file. @throws Refusal */
+/**
+ * From the environment and `ansible.cfg`, as if Ansible ran in the first of these folders that has the file.
+ * @throws Refusal
+ */
 export function defaultLogIn(inventory: string): Map<string, string> {
   const surroundings = surroundingsOfProcess();
   const hasOwn = (folder: string): boolean => folder !== surroundings.system && existsSync(join(folder, "ansible.cfg"));

@@ -1,6 +1,6 @@
-/** What depends on a host that is being retired: data, egress IPs and workloads. */
+/** What depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
 import type { Change, World } from "../change/world.ts";
-import { leavingHosts, undeclaredLeaving } from "../openshift/host/change-hosts.ts";
+import { keepsBalancer, leavingHosts, undeclaredLeaving } from "../openshift/host/change-hosts.ts";
 import { findStoredData } from "./data.ts";
 import { type Dependents, joinDependents } from "./dependent.ts";
 import { findEgressProjects } from "./egress.ts";
@@ -18,5 +18,15 @@ export function hostsToCheck(change: Change): string[] {
   );
 }
 
+/** A retirement leaves a declared haproxy on the host running, so nothing is lost by it. */
+const findBalancerClients = (name: string, _world: World, change: Change): Partial<Dependents> =>
+  keepsBalancer(name, change)
+    ? { found: [{ relation: "is still a declared load balancer: do not turn it off or wipe it" }] }
+    : {};
+
 export const findDependents = (name: string, world: World, change: Change): Dependents =>
-  joinDependents([findStoredData, findEgressProjects, findTiedWorkloads].map((find) => find(name, world, change)));
+  joinDependents(
+    [findBalancerClients, findStoredData, findEgressProjects, findTiedWorkloads].map((find) =>
+      find(name, world, change),
+    ),
+  );

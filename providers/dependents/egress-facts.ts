@@ -1,17 +1,9 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
-import { z } from "zod";
+import { type HostEgress, egressAddressForm } from "../openshift/cluster/host-egress.ts";
 import { clusterShell } from "../openshift/cluster/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../openshift/cluster/rows.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { scriptInParts } from "../openshift/host/framed-answers.ts";
-
-const addressForm = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
-const addressesSchema = z.array(z.string().regex(addressForm)).readonly();
-
-/** The fields of a HostSubnet that are lost when its Node is deleted. */
-export const hostEgressSchema = z.object({ egressIPs: addressesSchema, egressCIDRs: addressesSchema });
-
-export type HostEgress = z.infer<typeof hostEgressSchema>;
 
 export interface HostSubnet extends HostEgress {
   /** The name of its Node. */
@@ -52,7 +44,7 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
   const rows = readRows(stdout, "hostsubnets");
   if ("unknown" in rows) return rows;
   const addresses = (row: URLSearchParams, name: string): string[] =>
-    row.getAll(name).filter((address) => addressForm.test(address));
+    row.getAll(name).filter((address) => egressAddressForm.test(address));
   const parseProject = (row: URLSearchParams): EgressProject => ({
     name: row.get("name") ?? "",
     egressIPs: addresses(row, "ip"),

@@ -1,12 +1,13 @@
 /** Egress IPs. The SDN deletes a HostSubnet with its Node, and drops the traffic of a project whose IP no Node hosts. */
 import type { Change, World } from "../change/world.ts";
 import { firstFew } from "../node-drain/drain-rehearsal.ts";
+import { type HostEgress, patchSubnetWords } from "../openshift/cluster/host-egress.ts";
 import { leavesAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { sh } from "../text/quote.ts";
 import type { Dependent, Dependents, Loss } from "./dependent.ts";
-import type { EgressFacts, EgressProject, HostEgress, HostSubnet } from "./egress-facts.ts";
+import type { EgressFacts, EgressProject, HostSubnet } from "./egress-facts.ts";
 
 export function findEgressProjects(name: string, world: World, change: Change): Partial<Dependents> {
   const { egress } = world;
@@ -65,17 +66,6 @@ function isInCidr(ip: string, cidr: string): boolean {
     Math.floor(address.split(".").reduce((sum, byte) => sum * 256 + Number(byte), 0) / 2 ** (32 - Number(bits)));
   return prefixOf(ip) === prefixOf(network);
 }
-
-/** The arguments of `oc` that replace these fields of a HostSubnet. */
-export const patchSubnetWords = (node: string, fields: Partial<HostEgress>): string[] => [
-  "patch",
-  "hostsubnet",
-  node,
-  "--type",
-  "merge",
-  "-p",
-  JSON.stringify(fields),
-];
 
 /** A Node has either automatically or manually assigned egress IPs, so the target must be of the same kind. */
 function moveCommands(

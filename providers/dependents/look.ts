@@ -3,6 +3,7 @@ import type { LookAccess } from "../change/look-access.ts";
 import type { Change, CollectFacts, World } from "../change/world.ts";
 import { firstAnsweringMaster } from "../node-drain/room/look.ts";
 import type { RemoteSources } from "../node-drain/room/volumes.ts";
+import { leavingAs, returningHosts } from "../openshift/host/change-hosts.ts";
 import { type Unknown, ifKnown, isReachable } from "../openshift/host/facts.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
 import { hostsToCheck } from "./dependents.ts";
@@ -37,9 +38,7 @@ export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
   query(host, "asking for the egress IPs", egressProbe(), parseEgress);
 
 const masterToQuery = (session: LookAccess, world: World, change: Change): RemoteHost | undefined =>
-  isReachable(world.cluster) && hostsToCheck(change).length > 0
-    ? firstAnsweringMaster(session, world, change)
-    : undefined;
+  isReachable(world.cluster) ? firstAnsweringMaster(session, world, change) : undefined;
 
 /** `world.storage`, and `world.room` even if no pod is evicted: any pod may mount a volume from a leaving host. */
 export async function collectStorage(
@@ -49,14 +48,18 @@ export async function collectStorage(
   collect: CollectFacts,
 ): Promise<Partial<World>> {
   const host = masterToQuery(session, world, change);
-  if (host === undefined) return {};
+  if (host === undefined || hostsToCheck(change).length === 0) return {};
   const { probes } = session.driver;
   const room = (await collect("room")).room ?? (await probes.capacity(host));
   const ofPods = (ifKnown(room)?.pods ?? []).map(({ volumes }) => volumes);
   return { room, storage: await probes.storage(host, ofPods) };
 }
 
+/** `world.egress`, if a Node leaves, or a master returns that had egress settings. */
 export async function collectEgress(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
-  const host = masterToQuery(session, world, change);
+  const isNeeded =
+    Object.keys(leavingAs(change, "node")).length > 0 ||
+    Object.values(returningHosts(change)).some(({ egress }) => egress !== undefined);
+  const host = isNeeded ? masterToQuery(session, world, change) : undefined;
   return host === undefined ? {} : { egress: await session.driver.probes.egress(host) };
 }

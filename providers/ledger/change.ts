@@ -36,8 +36,12 @@ import { sharedBalancerState } from "./shared-balancers.ts";
 const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles });
 
 const returningMaster = (operation: ReturnOperation): ReturningMaster => {
-  const { left, wasOut, machine, marks, source, lostMember } = operation;
-  const optional = { ...(marks && { marks }), ...(lostMember !== undefined && { lostMember }) };
+  const { left, wasOut, machine, marks, egress, source, lostMember } = operation;
+  const optional = {
+    ...(marks && { marks }),
+    ...(egress && { egress }),
+    ...(lostMember !== undefined && { lostMember }),
+  };
   return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
 };
 

@@ -1,6 +1,7 @@
 /** One record per host: how it is declared, who it is, and its operations. The state stores it; docs/state.md explains it. */
 import { z } from "zod";
 import { filterKeys, mapValues, ownValue } from "../collections.ts";
+import { hostEgressSchema } from "../openshift/cluster/host-egress.ts";
 import { nodeMarksSchema } from "../openshift/cluster/node-marks.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { logInFields } from "../settings.ts";
@@ -71,6 +72,8 @@ const outSchema = z.object({
   left: timeSchema.optional(),
   /** The labels and taints of the master's Node at that time. */
   marks: nodeMarksSchema.optional(),
+  /** Of the master's HostSubnet, if it had any. */
+  egress: hostEgressSchema.optional(),
   hadMember: z.literal(true).optional(),
   /** The retirement gives up a replacement, which may not have removed this member of the lost machine yet. */
   lostMember: z.string().optional(),
@@ -89,6 +92,8 @@ export const returnSchema = z.object({
   machine: z.string(),
   /** Of its Node, as the retirement found it. */
   marks: nodeMarksSchema.optional(),
+  /** Of its HostSubnet, as the retirement found it. */
+  egress: hostEgressSchema.optional(),
   /** The member whose data was lost with the old machine, if etcd still listed it. */
   lostMember: z.string().optional(),
 });

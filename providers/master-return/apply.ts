@@ -8,8 +8,13 @@ import {
   waitForAnswer,
 } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { EgressFacts } from "../dependents/egress-facts.ts";
+import { probeEgress } from "../dependents/look.ts";
+import { formatTakenIp, planEgressRestore } from "../dependents/remembered-egress.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../master-config/apply-restart-api.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
+import { patchSubnetWords } from "../openshift/cluster/host-egress.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
 import { moveManifestBack } from "../static-pods/apply.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
@@ -56,6 +61,12 @@ export async function restoreNode(context: StepContext, step: Step<"restore-node
   await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
   for (const words of step.first) await run(words);
   await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
+  if (step.egress !== undefined) {
+    const called = nodeNameOf(step.node, context.change);
+    const { patch, taken } = planEgressRestore(called, step.egress, await awaitSubnet(context, step.host, called));
+    for (const ip of taken) context.say(formatTakenIp(ip));
+    if (patch !== undefined) await run(patchSubnetWords(called, patch));
+  }
   await run(step.last);
 }
 
@@ -74,6 +85,22 @@ const awaitNode = (
       if (typeof cluster === "string") return { seen: cluster };
       const node = cluster.nodes.find(({ name }) => name === step.node);
       return node && isSo(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
+    },
+    2,
+  );
+
+/** The SDN's controller creates a HostSubnet for each new Node. A cluster without any has left the SDN since. */
+const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
+  waitForAnswer(
+    context,
+    `the Node ${node} has a HostSubnet`,
+    nodeSeconds,
+    async () => {
+      const facts = await probeEgress(hostOfChange(context, host));
+      if ("unknown" in facts) return { seen: facts.unknown };
+      return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
+        ? { done: facts }
+        : { seen: "it has none" };
     },
     2,
   );

@@ -5,15 +5,17 @@ import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } fro
 import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
+import { planEgressRestore } from "../dependents/remembered-egress.ts";
 import { planJoiningHosts } from "../etcd-membership/plan-join.ts";
 import { etcdOffSteps } from "../etcd-membership/plan.ts";
 import { withCurrentEndpoints } from "../flannel-network/plan-in.ts";
 import { flannelSteps } from "../flannel-network/plan.ts";
 import { withCurrentClientUrls, withCurrentNoProxy } from "../master-config/plan-in.ts";
+import { type HostEgress, patchSubnetWords } from "../openshift/cluster/host-egress.ts";
 import { returnedAnnotation } from "../openshift/cluster/node-marks.ts";
 import { withRejoining } from "../openshift/host/change-edits.ts";
 import { type ReturningMaster, stayingMasters } from "../openshift/host/change-hosts.ts";
-import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, ifKnown, ifReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { type MasterFacts, runsEtcd } from "../openshift/master/facts.ts";
@@ -40,6 +42,8 @@ declare module "../change/step.ts" {
       readonly node: string;
       readonly first: readonly (readonly string[])[];
       readonly last: readonly string[];
+      /** What its HostSubnet gets before the last command, as far as it is still free then. */
+      readonly egress?: HostEgress;
     };
   }
 }
@@ -171,9 +175,21 @@ const manifestStep = (host: string, manifest: string, port: number): Step => ({
   commands: [`mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`],
 });
 
-function nodeStep(node: string, { left, marks }: ReturningMaster, world: World, change: Change): Step {
+/**
+ * A Node that was never deleted still has its HostSubnet, which is left as it is. Without the facts, the plan has all
+ * that was remembered: Preflight reports that, and the step queries the HostSubnets again before it changes one.
+ */
+function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: World): Partial<HostEgress> | undefined {
+  const facts = ifKnown(world.egress);
+  if (egress === undefined || !wasOut) return undefined;
+  return facts === undefined ? egress : planEgressRestore(node, egress, facts).patch;
+}
+
+function nodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
   answeredCluster(world);
+  const { left, marks } = master;
   const called = nodeNameOf(node, change);
+  const egress = egressPatch(called, master, world);
   const { labels = [], taints = [] } = marks ?? {};
   const first = [
     ...(taints.length === 0 ? [] : [["adm", "taint", "node", called, "--overwrite", ...taints]]),
@@ -187,7 +203,8 @@ function nodeStep(node: string, { left, marks }: ReturningMaster, world: World, 
     node,
     first,
     last,
-    title: `wait until the Node ${called} is Ready; make it schedulable${marks ? ", with the labels and taints that it had" : ""}`,
-    commands: [...first, last].map((words) => sh`oc ${words}`),
+    ...(egress && { egress: { egressIPs: [], egressCIDRs: [], ...egress } }),
+    title: `wait until the Node ${called} is Ready; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
+    commands: [...first, ...(egress ? [patchSubnetWords(called, egress)] : []), last].map((words) => sh`oc ${words}`),
   };
 }

@@ -1,14 +1,16 @@
 /** Reports what depends on each host that is being retired, and refuses an unacknowledged loss. */
-import { type Judgement, joinJudgements } from "../change/judgement.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { hasMember } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import { type Change, type World, isBeyondDraining } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
 import type { Loss } from "../dependents/dependent.ts";
 import { findDependents, hostsToCheck } from "../dependents/dependents.ts";
+import { formatTakenIp, planEgressRestore } from "../dependents/remembered-egress.ts";
 import { isCordonedOrOutOfPool } from "../node-drain/plan.ts";
-import { leavesAs } from "../openshift/host/change-hosts.ts";
+import { leavesAs, returningHosts } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
 import { isManifestDisabled } from "../openshift/master/facts.ts";
 import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -62,3 +64,17 @@ function hasRetirementBegun(name: string, world: World, change: Change, isResume
   const areControllersOff = facts !== undefined && isManifestDisabled(facts, controllersPod.manifest);
   return [isResumed, areControllersOff, isCordonedOrOutOfPool(name, world, change)].filter(Boolean).length >= 2;
 }
+
+/** Reports the egress IPs that a returning master does not get back. */
+export const checkReturningEgress: PreflightCheck = (world, change) =>
+  joinJudgements(
+    Object.entries(returningHosts(change)).map(([name, master]) => {
+      if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
+      if ("unknown" in world.egress) {
+        const text = `could not check whether the egress IPs of ${name} are free (${world.egress.unknown}); make \`oc get hostsubnets,netnamespaces\` work first`;
+        return { passing: [new Refusal("egress-unanswered", text, { about: name })] };
+      }
+      const { taken } = planEgressRestore(nodeNameOf(name, change), master.egress, world.egress);
+      return { notes: taken.map((ip) => `${name}: ${formatTakenIp(ip)}`) };
+    }),
+  );

@@ -1,4 +1,5 @@
 /** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet. */
+import { balancerWarning } from "../change/declared-hosts.ts";
 import { type Judgement, type PreflightCheck, joinJudgements } from "../change/judgement.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import { type Change, isAcceptedGone, isBeyondDraining, type World } from "../change/world.ts";
@@ -161,7 +162,7 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
     if (facts.listeners.length === 0 || !hasPods) return [];
     return new Refusal(
       "node-service-stopped",
-      `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``,
+      `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\`${balancerWarning(name, change)}`,
       { about: name },
     );
   }),

@@ -13,7 +13,7 @@ import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
-import { checkDependents } from "./dependents.ts";
+import { checkDependents, checkReturningEgress } from "./dependents.ts";
 import { checkDrains, checkNodeServices } from "./drain.ts";
 import { checkJoins, checkMembersDown } from "./etcd/joins-and-members-down.ts";
 import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "./etcd/members.ts";
@@ -95,6 +95,7 @@ export function judgeChange(
     etcdHealth,
     checkJoins,
     checkReturns,
+    checkReturningEgress,
     checkMembersDown,
     checkAdoption,
     checkNodeNames,

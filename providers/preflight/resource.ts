@@ -3,6 +3,7 @@
  * create/update touch nothing on the hosts. It never repairs.
  */
 import { filterKeys } from "../collections.ts";
+import { withRememberedEgress } from "../dependents/remembered-egress.ts";
 import { fieldOf, isUnfinished, linesIn, listOperations, withField } from "../ledger/ledger.ts";
 import { textListIn } from "../change/inputs.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
@@ -54,7 +55,7 @@ export const preflight = {
     const masters = linesIn(stored, "master");
     const before = Object.keys(masters).length === 0 ? undefined : masters;
     const identities = identitiesToKeep(world, change, { known: fieldOf(ledger, "identity"), before, acknowledged });
-    return withField(ledger, "identity", identities);
+    return withRememberedEgress(withField(ledger, "identity", identities), world, change);
   },
   notes: formerMemberNotes,
 } satisfies ResourceKind;

@@ -1,4 +1,4 @@
-/** A haproxy on a master or a node: it must be told apart from the host's other services, and it outlives them. */
+/** A haproxy on a master or a node: it must be told apart from the host's other services. */
 import type { Judgement } from "../change/judgement.ts";
 import type { Change, World } from "../change/world.ts";
 import { allBinds, bindInWords } from "../openshift/haproxy/binds.ts";
@@ -6,7 +6,7 @@ import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { portOfApi } from "../openshift/haproxy/probe.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../openshift/haproxy/servers.ts";
 import { addressMatcher } from "../openshift/host/addresses.ts";
-import { allWithRole, leavesAs, leavingNodes, returningMasters } from "../openshift/host/change-hosts.ts";
+import { allWithRole, leavingNodes, returningMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf } from "../openshift/host/identity.ts";
 import type { HaproxySettings } from "../settings.ts";
@@ -31,12 +31,6 @@ export function judgeSharedBalancer(name: string, world: World, change: Change):
     refusals: problems.map(
       (text, at) => new Refusal("balancer-on-host", `${name}: ${text}`, { about: `${name} ${at}` }),
     ),
-    left:
-      isLeavingNode || leavesAs(name, change, "master")
-        ? [
-            `keep ${name} running: it is still a declared load balancer. Move its clients to another one before you turn it off or wipe it`,
-          ]
-        : [],
   };
 }
 

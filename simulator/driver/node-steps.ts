@@ -2,8 +2,10 @@
 import { memberOfHost } from "../../providers/change/members.ts";
 import { isLeavingNode } from "../../providers/change/nodes.ts";
 import type { Step } from "../../providers/change/step.ts";
+import { planEgressRestore } from "../../providers/dependents/remembered-egress.ts";
 import { controllerKey, namespacedName } from "../../providers/node-drain/drain-rehearsal.ts";
 import { infrastructureOf, workloadKey } from "../../providers/node-drain/room/rehearsal.ts";
+import { egressFactsOf } from "../model/facts.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
 import { evictPods } from "../model/workloads.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
@@ -65,6 +67,8 @@ export const nodeSteps: SimulatedSteps<
     node.marks = { labels: withMarks(labels, step.first, "label"), taints: withMarks(taints, step.first, "taint") };
     scope.checkpoint();
     if (!scope.cluster.isReady(node)) throw new Error(`the Node ${step.node} does not become Ready`);
+    const restored = step.egress && planEgressRestore(node.name, step.egress, egressFactsOf(scope.cluster)).patch;
+    if (restored) node.egress = { egressIPs: [], egressCIDRs: [], ...restored };
     const patch = step.last.join(" ");
     if (patch.includes("unschedulable")) node.unschedulable = false;
     node.returned = /returned":"(\d+)"/.exec(patch)?.[1] ?? "";

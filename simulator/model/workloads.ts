@@ -1,6 +1,6 @@
 /** Pods, PodDisruptionBudgets and a small scheduler. */
 import { type Budget, type Labels, selectsPod } from "../../providers/node-drain/disruption-budgets.ts";
-import type { HostEgress } from "../../providers/dependents/egress-facts.ts";
+import type { HostEgress } from "../../providers/openshift/cluster/host-egress.ts";
 import { staysOnNode } from "../../providers/node-drain/drain-rehearsal.ts";
 import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
 import { type PersistentVolume, noVolumes } from "../../providers/node-drain/room/volumes.ts";

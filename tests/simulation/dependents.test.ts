@@ -7,6 +7,7 @@ import { isStorageServer } from "../../providers/dependents/data.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
 import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
 import { type HostPath, type PersistentVolume, noVolumes } from "../../providers/node-drain/room/volumes.ts";
+import type { HostEgress } from "../../providers/openshift/cluster/host-egress.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import { checkSettings } from "../../providers/settings.ts";
@@ -17,7 +18,16 @@ import { setPower, site } from "../../simulator/model/install.ts";
 import { appBudget, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
-import { afterEachKill, etcdName, masterName, nodeName, oneLineOf, quickUp, refusalOfUp } from "./support.ts";
+import {
+  afterEachKill,
+  assertNoAction,
+  etcdName,
+  masterName,
+  nodeName,
+  oneLineOf,
+  quickUp,
+  refusalOfUp,
+} from "./support.ts";
 
 const [master2, master3, node1, node2] = [masterName(2), masterName(3), nodeName(1), nodeName(2)];
 
@@ -232,6 +242,52 @@ describe("an egress IP", () => {
       await quickUp(stack);
       assert.match(JSON.stringify(stack.cluster.nodes), egressCIDRs.length === 0 ? /55\.200/ : /55\.192\/27/);
     }
+  });
+});
+
+describe("the egress IPs of a master that returns", () => {
+  const [ip, second] = ["192.168.55.200", "192.168.55.201"];
+  const manual = { egressIPs: [ip, second], egressCIDRs: [] };
+
+  async function retiredWith(egress: HostEgress): Promise<Stack> {
+    const stack = await stackWith((cluster) => (cluster.node(master3).egress = egress));
+    await quickUp(stack.deleteLine(master3));
+    await quickUp(stack.waitDays(3).configure({ backup: { stamp: "later" } }));
+    return stack.putLine(master3);
+  }
+
+  it("are put back, also through kills, and only once", async () => {
+    await afterEachKill(await retiredWith(manual), async (stack) => {
+      await quickUp(stack);
+      assert.deepEqual(stack.cluster.node(master3).egress, manual);
+      delete stack.cluster.node(master3).egress;
+      await assertNoAction(stack);
+    });
+  });
+
+  it("stay where they are in use now, and the plan says so", async () => {
+    const stack = await retiredWith(manual);
+    stack.cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs: [] };
+    const { plan } = await stack.mustUp();
+    assert.match(
+      oneLineOf(plan),
+      /the egress IP 192\.168\.55\.200 is not put back, because node-1\.example\.com has it/,
+    );
+    assert.deepEqual(stack.cluster.node(master3).egress?.egressIPs, [second]);
+  });
+
+  it("are left to the SDN if the master had a range", async () => {
+    const stack = await retiredWith({ egressIPs: [ip], egressCIDRs: ["192.168.55.192/27"] });
+    await quickUp(stack);
+    assert.deepEqual(stack.cluster.node(master3).egress, { egressIPs: [], egressCIDRs: ["192.168.55.192/27"] });
+  });
+
+  it("are still remembered after a return that was given up", async () => {
+    const stack = await retiredWith(manual);
+    await quickUp(stack, killAt("restore-node"));
+    await quickUp(stack.deleteLine(master3));
+    await quickUp(stack.putLine(master3));
+    assert.deepEqual(stack.cluster.node(master3).egress, manual);
   });
 });
 

@@ -75,7 +75,7 @@ describe("haproxy on a master", () => {
       const before = textOf(stack.cluster.machine(name), haproxyPath);
       const { plan } = await stack.deleteLine(name, "masters").mustUp();
 
-      assert.match(oneLineOf(plan), /keep \S+ running: it is still a declared load/);
+      assert.match(oneLineOf(plan), /dependents \S+ is still a declared load balancer/);
       assertOnlyBalancer(stack, name);
       await assertNoAction(stack);
 
@@ -185,7 +185,7 @@ describe("haproxy on a node", () => {
   it("keeps running when the node is retired", async () => {
     const stack = await retiring();
     const { plan } = await stack.mustUp();
-    assert.match(oneLineOf(plan), /keep \S+ running: it is still a declared load balancer/);
+    assert.match(oneLineOf(plan), /dependents \S+ is still a declared load balancer/);
     assertOnlyBalancer(stack, infra);
     await assertNoAction(stack);
     await stack.deleteLine(other).mustUp();

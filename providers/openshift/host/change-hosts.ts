@@ -2,6 +2,7 @@
 import { mapValues, ownValue } from "../../collections.ts";
 import type { NodeBinding } from "../../ledger/ledger.ts";
 import type { LogInSettings } from "../../settings.ts";
+import type { HostEgress } from "../cluster/host-egress.ts";
 import type { NodeMarks } from "../cluster/node-marks.ts";
 import type { HostAddresses } from "./facts.ts";
 import { type ClusterHost, type Role, addressesOf, hasRole, withRole } from "./roles.ts";
@@ -65,6 +66,7 @@ export interface ReturningMaster extends ClusterHost {
   readonly wasOut: boolean;
   readonly machine: string;
   readonly marks?: NodeMarks | undefined;
+  readonly egress?: HostEgress | undefined;
   /** Its machine was empty: its files come from an archive. */
   readonly anew?: true | undefined;
   readonly lostMember?: string | undefined;

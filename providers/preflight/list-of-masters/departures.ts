@@ -111,8 +111,9 @@ export function decideRetirements(situation: Situation, survey: Change): Retirem
 function newRetirement(name: string, address: string, { ledger, world, change, newId }: Situation): Removal {
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
-  // a return that is given up may not have put the labels back yet
-  const marks = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last.marks : node?.marks;
+  // a return that is given up may not have put the labels and egress IPs back yet
+  const unrestored = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
+  const { marks } = unrestored ?? node ?? {};
   const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
   const hadMember =
     identity?.member !== undefined || (isReturn(last) && isUnfinished(last) && last.roles.includes("etcd"));
@@ -124,6 +125,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
     direction: "out",
     ...(isReachable(time) && /^\d{1,12}$/.test(String(time.identity.time)) && { left: String(time.identity.time) }),
     ...(marks && { marks }),
+    ...(unrestored?.egress && { egress: unrestored.egress }),
     ...(hadMember && { hadMember }),
     ...(isReturn(last) && isUnfinished(last) && last.lostMember !== undefined && { lostMember: last.lostMember }),
   };

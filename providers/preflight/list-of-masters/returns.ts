@@ -76,8 +76,14 @@ function reverse(name: string, retirement: Removal, situation: Situation): Retur
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
   const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, situation);
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
-  const { address, left = "0", marks } = retirement;
-  const operation = { ...newReturn(name, address, hadMember, situation), left, wasOut, ...(marks && { marks }) };
+  const { address, left = "0", marks, egress } = retirement;
+  const operation = {
+    ...newReturn(name, address, hadMember, situation),
+    left,
+    wasOut,
+    ...(marks && { marks }),
+    ...(egress && { egress }),
+  };
   const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
   if (hasLostMember || isEmpty(name, situation)) return onEmptyMachine(name, operation, situation);
   if (wasOut) return operation;

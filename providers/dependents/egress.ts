@@ -2,7 +2,7 @@
 import type { Change, World } from "../change/world.ts";
 import { firstFew } from "../node-drain/drain-rehearsal.ts";
 import { type HostEgress, patchSubnetWords } from "../openshift/cluster/host-egress.ts";
-import { leavesAs } from "../openshift/host/change-hosts.ts";
+import { leavesAs, leavingAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { sh } from "../text/quote.ts";
@@ -28,15 +28,19 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   const kept = projects.filter((project) => !lost.includes(project));
   const found: Dependent[] = [];
   if (lost.length > 0) {
-    const { release, take } = moveCommands(own, [...new Set(lost.flatMap(ipsOf))], remaining);
+    const leaving = new Set(Object.keys(leavingAs(change, "node")).map((host) => nodeNameOf(host, change)));
+    const sources = egress.subnets.filter((subnet) => leaving.has(subnet.name) && subnet.egressIPs.length > 0);
+    const target = chooseTargets(sources, remaining).get(own);
+    const { release, take } = moveCommands(own, [...new Set(lost.flatMap(ipsOf))], target);
+    const where = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
     found.push({
       relation: `hosts the egress IP ${list(lost)}, without which that project's outgoing traffic is dropped`,
       loss: {
         code: "egress-lost",
         risk,
-        remedy: `move it to a node in the same subnet (\`${release}\`, then \`${take}\`)`,
+        remedy: `move it to ${where} (\`${release}\`, then \`${take}\`)`,
       },
-      followUp: `once the Node of ${name} is deleted, give its egress IPs to a node in the same subnet: \`${take}\``,
+      followUp: `once the Node of ${name} is deleted, give its egress IPs to ${where}: \`${take}\``,
     });
   }
   if (kept.length > 0) found.push({ relation: `hosts the egress IP ${list(kept)}; a remaining node takes over` });
@@ -67,22 +71,32 @@ function isInCidr(ip: string, cidr: string): boolean {
   return prefixOf(ip) === prefixOf(network);
 }
 
-/** A Node has either automatically or manually assigned egress IPs, so the target must be of the same kind. */
+/**
+ * Each source gets a target of its own, because a patch replaces the whole list. A Node has either automatically or
+ * manually assigned egress IPs, so the target must be of the same kind.
+ */
+function chooseTargets(sources: readonly HostSubnet[], remaining: readonly HostSubnet[]): Map<HostSubnet, HostSubnet> {
+  const free = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));
+  const targets = new Map<HostSubnet, HostSubnet>();
+  for (const source of sources) {
+    const isSameKind = ({ egressIPs, egressCIDRs }: HostSubnet): boolean =>
+      source.egressCIDRs.length > 0 ? egressCIDRs.length > 0 || egressIPs.length === 0 : egressCIDRs.length === 0;
+    const target = [...free].find((subnet) => isSameKind(subnet) && isInCidr(subnet.hostIP, `${source.hostIP}/24`));
+    if (target === undefined) continue;
+    targets.set(source, target);
+    free.delete(target);
+  }
+  return targets;
+}
+
 function moveCommands(
   from: HostSubnet,
   ips: readonly string[],
-  remaining: readonly HostSubnet[],
+  target: HostSubnet | undefined,
 ): { release: string; take: string } {
-  const isAutomatic = from.egressCIDRs.length > 0;
-  const [target] = remaining
-    .filter(({ egressIPs, egressCIDRs }) =>
-      isAutomatic ? egressCIDRs.length > 0 || egressIPs.length === 0 : egressCIDRs.length === 0,
-    )
-    .filter(({ hostIP }) => isInCidr(hostIP, `${from.hostIP}/24`))
-    .toSorted((a, b) => b.egressIPs.length - a.egressIPs.length);
   const patch = (node: string, fields: Partial<HostEgress>): string => sh`oc ${patchSubnetWords(node, fields)}`;
   const { name = "OTHER-NODE", egressIPs = [], egressCIDRs = [] } = target ?? {};
-  return isAutomatic
+  return from.egressCIDRs.length > 0
     ? {
         release: patch(from.name, { egressCIDRs: [], egressIPs: [] }),
         take: patch(name, { egressCIDRs: [...new Set([...egressCIDRs, ...from.egressCIDRs])] }),

@@ -57,10 +57,11 @@ const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss)
  * controllers alone may be an administrator's doing.
  */
 function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
-  if (!leavesAs(name, change, "node")) return hasMember(name, world, change) === false;
+  const facts = ifReachable(world.hosts[name]);
+  if (!leavesAs(name, change, "node"))
+    return hasMember(name, world, change) === false || (isResumed && facts?.etcd?.healthy !== true);
   if (ifReachable(world.cluster)?.nodes.every((node) => node.name !== name)) return true;
   if (isLeavingNode(name, change)) return isResumed;
-  const facts = ifReachable(world.hosts[name]);
   const areControllersOff = facts !== undefined && isManifestDisabled(facts, controllersPod.manifest);
   return [isResumed, areControllersOff, isCordonedOrOutOfPool(name, world, change)].filter(Boolean).length >= 2;
 }

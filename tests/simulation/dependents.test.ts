@@ -2,22 +2,24 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { answerFor, retirementOf } from "../../commands/documents/diagnosis.ts";
+import type { Step } from "../../providers/change/step.ts";
 import type { World } from "../../providers/change/world.ts";
 import { isStorageServer } from "../../providers/dependents/data.ts";
 import { Session } from "../../providers/lifecycle/session.ts";
 import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
 import { type HostPath, type PersistentVolume, noVolumes } from "../../providers/node-drain/room/volumes.ts";
 import type { HostEgress } from "../../providers/openshift/cluster/host-egress.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import { preflight } from "../../providers/preflight/resource.ts";
 import { checkSettings } from "../../providers/settings.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
 import { Interrupter, failAt, killAt } from "../../simulator/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
-import { setPower, site } from "../../simulator/model/install.ts";
+import { type ClusterShape, setPower, site } from "../../simulator/model/install.ts";
 import { appBudget, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Run, Stack } from "../../simulator/stack.ts";
+import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
 import {
   afterEachKill,
   assertNoAction,
@@ -68,6 +70,26 @@ describe("a volume that a host serves", () => {
     assert.match(foreign.notes, /could not resolve the storage server master-3\.example\.org/);
   });
 
+  it("is refused if its server is an address that only the host itself reports", async () => {
+    const probes: UpOptions["probes"] = (simulated) => ({
+      master: async (host, folder) => {
+        const facts = await simulated.master(host, folder);
+        const addresses = ["172.17.0.1", ...(host.name === master3 ? ["10.8.0.3"] : [])];
+        return isReachable(facts) ? { ...facts, identity: { ...facts.identity, addresses } } : facts;
+      },
+    });
+    const refusalWith = async (server: string): Promise<string> =>
+      (await (await stackWith(servedBy(server))).deleteLine(master3).up({ probes, skipPreview: true })).refusal;
+    assert.match(await refusalWith("10.8.0.3"), /serves the NFS volume pv-1/);
+    assert.equal(await refusalWith("172.17.0.1"), "");
+  });
+
+  it("may be unknown to the cluster, so membership in [nfs] is reported", async () => {
+    const { refusal, notes } = await verdictOn(master3, ({ inventory }) => (inventory.text += `\n[nfs]\n${master3}\n`));
+    assert.equal(refusal, "");
+    assert.match(notes, /master-3\.example\.com is in the inventory's group \[nfs\]/);
+  });
+
   it("is shown in the plan and in the summary once its loss is accepted", async () => {
     const stack = (await stackWith(servedBy(master3))).deleteLine(master3).acknowledge(`lost-replicas:${master3}`);
     const { plan, summary } = await stack.mustUp();
@@ -91,16 +113,24 @@ describe("a volume that a host serves", () => {
 });
 
 describe("a retirement that has begun", () => {
-  for (const name of [master3, node1])
+  const members = [0, 1, 2, 3].map((n) => site.etcd(n));
+  const cases: Record<string, readonly [ClusterShape, firstStep: Step["do"]]> = {
+    [master3]: [{}, "balance"],
+    [node1]: [{ nodes: 3 }, "cordon"],
+    [etcdName(3)]: [{ members }, "remove-member"],
+  };
+  for (const [name, [shape, firstStep]] of Object.entries(cases))
     it(`of ${name} is not stopped by a new dependent`, async () => {
-      const start = (await stackWith(() => undefined)).deleteLine(name);
+      const start = (await adoptedStack(shape, { retireNodes: true })).deleteLine(name);
       await afterEachKill(start, async (stack, killed) => {
+        const hasBegun = killed.steps.slice(0, -1).some((step) => step.do === firstStep);
+        if (!hasBegun) return;
         servedBy(name)(stack.cluster);
-        const { refusal } = await stack.preflight();
-        const isUntouched = name === master3 && killed.actions.length === 0;
-        if (isUntouched) assert.match(refusal, /serves the NFS volume/);
-        else if (killed.actions.length > 1) await quickUp(stack);
+        await quickUp(stack);
       });
+      await quickUp(start, killAt(firstStep, "after"));
+      servedBy(name)(start.cluster);
+      assert.match(oneLineOf((await start.mustUp()).plan), /dependents \S+ serves the NFS volume/);
     });
 
   it("is not assumed after a failed backup, or from an administrator's cordon", async () => {
@@ -227,18 +257,28 @@ describe("an egress IP", () => {
     assert.match(await refusalOfUp(stack.deleteLine(node1).deleteLine(node2)), /egress-lost:node-1/);
   });
 
+  function runPatchesOf(refusal: string, cluster: Cluster): void {
+    for (const [, name = "", fields = ""] of refusal.matchAll(/oc patch hostsubnet (\S+) --type merge -p '(.*?)'/g)) {
+      const node = cluster.node(name);
+      node.egress = { egressIPs: [], egressCIDRs: [], ...node.egress, ...(JSON.parse(fields) as object) };
+    }
+  }
+
+  it("of one leaving node is not overwritten by the commands for another", async () => {
+    const stack = await stackWith(hosting());
+    stack.cluster.projects.push({ name: "shop", egressIPs: [second] });
+    stack.cluster.node(node2).egress = { egressIPs: [second], egressCIDRs: [] };
+    runPatchesOf(await refusalOfUp(stack.deleteLine(node1).deleteLine(node2)), stack.cluster);
+    await quickUp(stack);
+    assert.deepEqual(stack.cluster.nodes.flatMap(({ egress }) => egress?.egressIPs ?? []).sort(), [ip, second]);
+  });
+
   it("is no longer refused after the commands of the refusal", async () => {
     for (const egressCIDRs of [[], ["192.168.55.192/27"]]) {
       const stack = await stackWith(
         hosting((cluster) => (cluster.node(node1).egress = { egressIPs: [ip], egressCIDRs })),
       );
-      const patches = (await refusalOfUp(stack.deleteLine(node1))).matchAll(
-        /oc patch hostsubnet (\S+) --type merge -p '(.*?)'/g,
-      );
-      for (const [, name = "", fields = ""] of patches) {
-        const node = stack.cluster.node(name);
-        node.egress = { egressIPs: [], egressCIDRs: [], ...node.egress, ...(JSON.parse(fields) as object) };
-      }
+      runPatchesOf(await refusalOfUp(stack.deleteLine(node1)), stack.cluster);
       await quickUp(stack);
       assert.match(JSON.stringify(stack.cluster.nodes), egressCIDRs.length === 0 ? /55\.200/ : /55\.192\/27/);
     }

@@ -19,6 +19,7 @@ import { declaredHosts } from "../settings.ts";
 import {
   type HostRecord,
   type Ledger,
+  type Removal,
   type ReturnOperation,
   type Operation,
   fieldOf,
@@ -65,6 +66,12 @@ function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
   });
 }
 
+const openRemovalsOf = ({ operations = {} }: HostRecord): Removal[] =>
+  operationRoles.flatMap((role) => {
+    const operation = operations[role];
+    return operation?.direction === "out" && operation.state === "open" ? [operation] : [];
+  });
+
 const isWaitingAdoption = (operation: Operation | undefined): boolean =>
   operation?.state === "waiting" && operation.direction === "in" && operation.source === "scale-up";
 
@@ -97,6 +104,7 @@ export function changeOf(
       operations,
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
       sharedBalancer: sharedBalancerState(name, ledger, settings),
+      dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
       // the names of a host that has left may be another host's by now

@@ -74,6 +74,8 @@ const outSchema = z.object({
   marks: nodeMarksSchema.optional(),
   /** Of the master's HostSubnet, if it had any. */
   egress: hostEgressSchema.optional(),
+  /** What depends on the host, as sentences. The cluster stops showing some of it once the host is drained. */
+  dependents: z.array(z.string()).readonly().optional(),
   hadMember: z.literal(true).optional(),
   /** The retirement gives up a replacement, which may not have removed this member of the lost machine yet. */
   lostMember: z.string().optional(),
@@ -212,8 +214,8 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
     ),
   );
 
-/** New values for the fields that all operations have; undefined removes one. */
-export type OperationUpdate = Partial<Pick<Operation, keyof typeof operationFields>>;
+/** New values for the fields that all operations have, or for a removal's dependents; undefined removes one. */
+export type OperationUpdate = Partial<Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents">>;
 
 export function updateOperations(
   ledger: Ledger,

@@ -55,7 +55,7 @@ export interface ResourceKind {
   decide?(session: Session, olds: Inputs, stored: Ledger, removals: readonly RemovalPlan[]): Promise<Decision>;
   /** May they be done? Only Preflight asks. */
   judge?(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): Judgement;
-  /** The ledger with the identities and egress IPs that an accepted change has seen. Only Preflight has it. */
+  /** The ledger with the identities, egress IPs and dependents that an accepted change has seen. Only Preflight has it. */
   bind?(world: World, change: Change, decision: Decision): Ledger;
   /** What speaks against the change, where only this resource's own state shows it. */
   refuses?(change: Change, olds: Inputs, learnt: LearntFacts): Refusal[];

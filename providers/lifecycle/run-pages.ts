@@ -23,6 +23,7 @@ import {
   type Plan,
   type PlannedPart,
   adoptedNow,
+  dependentsInChange,
   leavingNow,
   leftUndone,
   neverAgain,
@@ -55,7 +56,6 @@ export class RunPages {
   readonly #notes = new Set<string>();
   readonly #left = new Set<string>();
   #room: readonly string[] = [];
-  readonly #dependents = new Set<string>();
   readonly #done: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: RetirementRecord[] = [];
@@ -71,10 +71,7 @@ export class RunPages {
   }
 
   judged(label: string, { notes, routine = [], left = [], room = [], dependents = [] }: Judgement): void {
-    for (const line of dependents) {
-      this.detail(label, `dependent: ${line}`);
-      this.#dependents.add(line);
-    }
+    for (const line of dependents) this.detail(label, `dependent: ${line}`);
     if (room.length > 0) this.#room = room;
     for (const note of notes) {
       this.detail(label, `note: ${note}`);
@@ -148,7 +145,6 @@ export class RunPages {
       notes: [...leftUndone({ change, before, parts }), ...this.#notes],
       left: [...this.#left],
       room: this.#room,
-      dependents: [...this.#dependents],
       secondsOf: await usualSeconds(this.#archive),
     };
     const planFile = process.env[planVariable];
@@ -219,7 +215,7 @@ export class RunPages {
       reports: this.#reports,
       leftBehind: this.#leftBehind,
       never: neverAgain({ world, change }),
-      dependents: [...this.#dependents],
+      dependents: dependentsInChange(change),
     });
     await this.log.page(page);
   }

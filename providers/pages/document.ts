@@ -16,7 +16,7 @@ import { withRole } from "../openshift/host/roles.ts";
 import { escapeControls } from "../text/quote.ts";
 import { sha256Hex } from "../text/sha256.ts";
 import { etcdNow } from "./cluster-standing.ts";
-import { type Plan, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, dependentsInChange, leavingNow, neverAgain, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 
 const anyText = z.string();
@@ -121,7 +121,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
     })),
     accepted: [...accepted],
     leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...plan.left]),
-    toKnow: safe([...(plan.dependents ?? []), ...(plan.room ?? []), ...plan.notes]),
+    toKnow: safe([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
   };
 }
 

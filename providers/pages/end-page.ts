@@ -29,7 +29,7 @@ export interface RunEnd {
   readonly leftBehind: Readonly<Record<string, string>>;
   /** What must not be done with a host that left. */
   readonly never: readonly string[];
-  /** @see Judgement.dependents */
+  /** What depends on the retired hosts. */
   readonly dependents?: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export function endPage(end: RunEnd): string {
     `  ${standing}`,
     ...labelledItems("not well", troubles),
     ...labelledItems("never", never),
-    ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, "the plan lists them")),
+    ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, `\`${reportCommand}\``)),
     ...labelledItems("backups", backups === undefined ? [] : [backups]),
     ...labelledItems("left behind", firstItems(behind, mostShown, "the next `pulumi up` does them all")),
     ...labelledItems("left to you", [

@@ -13,6 +13,7 @@ import {
   leavingHosts,
   leavingMasters,
   leavingMembers,
+  recordedDependents,
   leavingNodes,
   rejoiningMasters,
   retiringHosts,
@@ -57,8 +58,6 @@ export interface Plan {
   readonly left: readonly string[];
   /** @see Judgement.room */
   readonly room?: readonly string[];
-  /** @see Judgement.dependents */
-  readonly dependents?: readonly string[];
   /** How long a step may take. */
   readonly secondsOf: (step: Step) => number;
 }
@@ -139,6 +138,11 @@ export const leavingNow = (change: Change, before: HostAddresses | undefined): s
 /** The masters that this change adds to a stack that has some. */
 export const adoptedNow = (change: Change, before: HostAddresses | undefined): string[] =>
   stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
+
+/** What depends on the hosts that are retired. A check that failed for several hosts is listed once. */
+export const dependentsInChange = (change: Change): string[] => [
+  ...new Set(Object.values(recordedDependents(change)).flatMap((lines) => lines.map((line) => escapeControls(line)))),
+];
 
 /** A warning for each master that is gone: on its disk it is still a master. */
 export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>

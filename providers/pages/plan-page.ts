@@ -2,7 +2,7 @@
 import { hasOperation } from "../openshift/host/change-hosts.ts";
 import { formatDuration } from "../text/duration.ts";
 import { pageColumns, firstItems, firstLines, labelledItems, wrapText } from "./layout.ts";
-import { type Plan, neverAgain, outlineOf } from "./outline.ts";
+import { type Plan, dependentsInChange, neverAgain, outlineOf } from "./outline.ts";
 
 const numberWidth = 4;
 const whatWidth = 14;
@@ -38,7 +38,7 @@ export function planPage(plan: Plan, footer?: string): string {
   ];
   const vital = [
     ...labelledItems("never", neverAgain(plan)),
-    ...labelledItems("dependents", firstItems(plan.dependents ?? [], 2, "--diff"), 3),
+    ...labelledItems("dependents", firstItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
     ...labelledItems("room", plan.room ?? [], 4),
   ];
   const head = [

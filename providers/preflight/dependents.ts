@@ -4,9 +4,10 @@ import { hasMember } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import { type Change, type World, isBeyondDraining } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
-import type { Loss } from "../dependents/dependent.ts";
+import type { Dependents, Loss } from "../dependents/dependent.ts";
 import { findDependents, hostsToCheck } from "../dependents/dependents.ts";
 import { formatTakenIp, planEgressRestore } from "../dependents/remembered-egress.ts";
+import { type Ledger, isUnfinished, listOperations, updateOperations } from "../ledger/ledger.ts";
 import { isCordonedOrOutOfPool } from "../node-drain/plan.ts";
 import { leavesAs, returningHosts } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
@@ -16,9 +17,41 @@ import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-/** @param resumed the hosts whose retirement an earlier run has accepted */
+/** The hosts whose retirement an earlier run has accepted. */
+export const resumedRetirements = (stored: Ledger): string[] =>
+  listOperations(stored).flatMap(({ name, operation }) =>
+    operation.direction === "out" && isUnfinished(operation) ? [name] : [],
+  );
+
 export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<Judgement> =>
   joinJudgements(hostsToCheck(change).map((name) => judgeHost(name, world, change, resumed.includes(name))));
+
+/**
+ * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
+ * begun, earlier findings are kept: an evicted pod no longer shows the data that it has left behind.
+ * @param change with the leaving nodes among its leaving hosts
+ */
+export function withRecordedDependents(
+  ledger: Ledger,
+  world: World,
+  change: Change,
+  resumed: readonly string[],
+): Ledger {
+  const names = new Set(hostsToCheck(change));
+  return updateOperations(ledger, ({ name, operation }) => {
+    if (!names.has(name) || operation.direction !== "out" || operation.state !== "open") return undefined;
+    const earlier = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
+    const dependents = [
+      ...new Set([...(earlier ?? []), ...formatDependents(name, findDependents(name, world, change))]),
+    ];
+    return { dependents: dependents.length > 0 ? dependents : undefined };
+  });
+}
+
+const formatDependents = (name: string, { found, unchecked }: Dependents): string[] =>
+  [...found.map(({ relation }) => `${name} ${relation}`), ...unchecked.map(({ text }) => text)].map((line) =>
+    escapeControls(line),
+  );
 
 function judgeHost(name: string, world: World, change: Change, isResumed: boolean): Partial<Judgement> {
   const { found, unchecked } = findDependents(name, world, change);
@@ -39,9 +72,7 @@ function judgeHost(name: string, world: World, change: Change, isResumed: boolea
     }),
     passing: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
     left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),
-    dependents: [...found.map(({ relation }) => `${name} ${relation}`), ...unchecked.map(({ text }) => text)].map(
-      (line) => escapeControls(line),
-    ),
+    dependents: formatDependents(name, { found, unchecked }),
   };
 }
 

@@ -4,12 +4,14 @@
  */
 import { filterKeys } from "../collections.ts";
 import { withRememberedEgress } from "../dependents/remembered-egress.ts";
-import { fieldOf, isUnfinished, linesIn, listOperations, withField } from "../ledger/ledger.ts";
+import { fieldOf, linesIn, withField } from "../ledger/ledger.ts";
 import { textListIn } from "../change/inputs.ts";
+import { withLeavingNodes } from "../change/nodes.ts";
 import type { ResourceKind } from "../lifecycle/resource-definition.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { decide } from "./decide.ts";
+import { resumedRetirements, withRecordedDependents } from "./dependents.ts";
 import { formerMemberNotes } from "./etcd/former-members.ts";
 import { identitiesToKeep } from "./host-identities.ts";
 import { judgeChange } from "./judge.ts";
@@ -44,9 +46,7 @@ export const preflight = {
     const first =
       again.length > 0 ? again : [...refuseOtherReturn(world, change), ...refuseEmptyMachines(world, change, before)];
     if (first.length > 0) return { refusals: first, passing: [], notes: [] };
-    const resumed = listOperations(stored).flatMap(({ name, operation }) =>
-      operation.direction === "out" && isUnfinished(operation) ? [name] : [],
-    );
+    const resumed = resumedRetirements(stored);
     const judged = judgeChange(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
     const isRefused = judged.refusals.length + judged.passing.length > 0;
     return isRefused ? { ...judged, refusals: [...unclear, ...judged.refusals] } : judged;
@@ -55,7 +55,8 @@ export const preflight = {
     const masters = linesIn(stored, "master");
     const before = Object.keys(masters).length === 0 ? undefined : masters;
     const identities = identitiesToKeep(world, change, { known: fieldOf(ledger, "identity"), before, acknowledged });
-    return withRememberedEgress(withField(ledger, "identity", identities), world, change);
+    const identified = withRememberedEgress(withField(ledger, "identity", identities), world, change);
+    return withRecordedDependents(identified, world, withLeavingNodes(change), resumedRetirements(stored));
   },
   notes: formerMemberNotes,
 } satisfies ResourceKind;

@@ -1,7 +1,8 @@
 /** The final report: looks at the retired host once more, and shows and keeps the result. Changes nothing. */
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { keepsBalancer } from "../openshift/host/change-hosts.ts";
+import { ownValue } from "../collections.ts";
+import { recordedDependents } from "../openshift/host/change-hosts.ts";
 import type { Unreachable } from "../openshift/host/facts.ts";
 import { askHost } from "../remote/host/host.ts";
 import { type Credential, credentialsOf } from "./credential-table.ts";
@@ -20,7 +21,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
     seen: step.gone === undefined ? await lookForCredentials(context, step.host, table) : { unreachable: step.gone },
     backupDirectory,
     as: step.as,
-    keepsBalancer: keepsBalancer(step.host, context.change),
+    dependents: ownValue(recordedDependents(context.change), step.host),
     destroyed: step.destroyed === true,
   });
   for (const line of renderReport(step.host, record)) context.say(line);

@@ -42,8 +42,8 @@ export interface RetirementRecord {
   readonly destroyed?: true;
   /** Absent: as a master. */
   readonly as?: RetiredAs;
-  /** The host stays a declared load balancer. */
-  readonly keepsBalancer?: true;
+  /** What depended on the host when it was retired; absent if nothing did. */
+  readonly dependents?: readonly string[];
 }
 
 export interface RetiredHost {
@@ -57,7 +57,7 @@ export interface RetiredHost {
   /** The step before has destroyed what it may. */
   readonly destroyed?: boolean;
   readonly as?: RetiredAs | undefined;
-  readonly keepsBalancer?: boolean;
+  readonly dependents?: readonly string[] | undefined;
 }
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
@@ -77,7 +77,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     notSwept: notSwept.map((place) => escapeControls(place)),
     ...(destroyed === true && { destroyed }),
     ...(as && { as }),
-    ...(host.keepsBalancer === true && { keepsBalancer: host.keepsBalancer }),
+    ...(host.dependents && { dependents: host.dependents.map((line) => escapeControls(line)) }),
   };
   if (!isReachable(seen)) {
     const assumed = table.flatMap((of) =>
@@ -120,9 +120,7 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
     `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
     ...indented(still),
     ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
-    ...(record.keepsBalancer
-      ? ["It still runs a declared load balancer: move its clients to another one before you turn it off or wipe it."]
-      : []),
+    ...(record.dependents ? ["Before you turn it off or wipe it:", ...indented(record.dependents)] : []),
   ];
   if (record.as === "staying master") return lines;
   if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);

@@ -123,6 +123,9 @@ test("two are drained while the third is blocked; later runs finish all three, a
   const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
   const found = report["node-1.example.com"]?.credentials.map(({ path }) => path);
   assert.ok(found?.includes("/etc/origin/node/node.kubeconfig"), String(found));
+  assert.deepEqual(report["node-0.example.com"]?.dependents, [
+    "node-0.example.com serves the NFS volume registry-volume",
+  ]);
   await assertNothingToDo(stack);
 });
 

@@ -200,9 +200,9 @@ describe("a host that is gone", () => {
   });
 });
 
-it("the report warns that a host still runs a load balancer", () => {
-  const textOf = (keepsBalancer: boolean): string =>
-    renderReport(name, retirementRecord(retiredHost({ keepsBalancer }))).join("\n");
-  assert.match(textOf(true), /still runs a declared load balancer/);
-  assert.doesNotMatch(textOf(false), /load balancer/);
+it("the report lists what depends on the host", () => {
+  const textOf = (dependents?: string[]): string =>
+    renderReport(name, retirementRecord(retiredHost({ dependents }))).join("\n");
+  assert.match(textOf(["it serves pv-1"]), /Before you turn it off or wipe it:\n {2}it serves pv-1/);
+  assert.doesNotMatch(textOf(), /Before you turn it off/);
 });

@@ -133,6 +133,14 @@ describe("a retirement that has begun", () => {
       assert.match(oneLineOf((await start.mustUp()).plan), /dependents \S+ serves the NFS volume/);
     });
 
+  it("does not report what was moved away after a failed backup", async () => {
+    const stack = (await stackWith(servedBy(master3))).deleteLine(master3).acknowledge(`lost-replicas:${master3}`);
+    await quickUp(stack, failAt("backup"));
+    stack.cluster.volumes = [];
+    const { plan, summary } = await stack.mustUp();
+    assert.doesNotMatch(plan + summary, /dependents/);
+  });
+
   it("is not assumed after a failed backup, or from an administrator's cordon", async () => {
     const failed = (await stackWith(() => undefined)).deleteLine(master3);
     await quickUp(failed, failAt("backup"));
@@ -159,6 +167,17 @@ describe("a hostPath mount", () => {
       assert.match(await refusalFor(node1, mounting({ path })), /has the hostPath data of demo\/db-node-1/, path);
     for (const path of ["/run/a", "/var/run", "/var/log/a", "/dev/a", "/sys", "/proc/1", "/etc/localtime", "/a/b.sock"])
       assert.equal(await refusalFor(node1, mounting({ path })), "", path);
+  });
+
+  it("is still in the plan and the summary of a run that comes after the drain, or after the Node's deletion", async () => {
+    const start = (await stackWith(mounting({}))).deleteLine(node1).acknowledge(`lost-replicas:${node1}`);
+    for (const step of ["delete-node", "edit-inventory"] as const) {
+      const stack = start.copy();
+      await quickUp(stack, killAt(step));
+      const { plan, summary } = await stack.mustUp();
+      for (const page of [plan, summary])
+        assert.match(oneLineOf(page), /dependents node-1\S+ has the hostPath data/, step);
+    }
   });
 
   it("of a static pod or a DaemonSet does not count", async () => {

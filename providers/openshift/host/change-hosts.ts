@@ -21,6 +21,8 @@ export interface ChangeHost {
   readonly lost?: LostRoles;
   /** It was declared as a load balancer while it was a master or a node: whether that line is still there. */
   readonly sharedBalancer?: "declared" | "deleted";
+  /** What depends on a host that is being retired, as Preflight has recorded it. */
+  readonly dependents?: readonly string[];
   /** Its member is down, as acknowledged. It lacks the role `etcd`, so nothing is done to that member. */
   readonly isMemberDown?: true;
   /** Its adoption waits for a later run. */
@@ -102,6 +104,7 @@ export const retiredMasters = selector(({ lost }) => lost?.master);
 export const removedMembers = selector(({ lost }) => lost?.etcd);
 export const retiredNodeBindings = selector(({ lost }) => lost?.node);
 export const hostNamesOf = selector(({ names }) => names);
+export const recordedDependents = selector(({ dependents }) => dependents);
 export const logInsOf = selector(({ logIn }) => logIn);
 
 const operationKinds = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();

@@ -137,7 +137,9 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     .filter((pod) => !["Succeeded", "Failed"].includes(pod.phase) && isStorageServer(pod))
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
-      const labels = pod.owner === "DaemonSet" ? [...(selector?.keys() ?? [])].map((key) => `${key}-`) : [];
+      // a project's node selector adds labels of the cluster, such as the Node's role
+      const keys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
+      const labels = pod.owner === "DaemonSet" ? keys.map((key) => `${key}-`) : [];
       const move = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
       const stop =
         labels.length === 0 ? "stop that pod" : `stop that pod by \`${sh`oc label node ${node} ${labels}`}\``;

@@ -77,7 +77,10 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
   return Object.entries(names).flatMap(([kind, some]) => some.map((name) => ({ name, kind }) as RequestedOperation));
 }
 
-/** A line that is renamed or moves to another list retires nothing. An etcd host or load balancer that was a node too has not moved. */
+/**
+ * A line that is renamed or moves to another list retires nothing. An etcd host or load balancer that was a node too has
+ * not moved.
+ */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
   const members = linesIn(ledger, "etcd");
   const hadOtherLine = (name: string): boolean =>

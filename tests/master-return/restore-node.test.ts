@@ -9,8 +9,9 @@ import type { CommandOptions } from "../../providers/remote/host/host.ts";
 import { withPlayedClock } from "../change/played-clock.ts";
 import { changeWithout, clusterParts, master, probed } from "../change/world.ts";
 
-it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async () => {
+it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async (t) => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
+  t.after(() => mock.timers.reset());
   const other = "row&name=node-1&ip=10.0.0.201&host=10.0.0.31\n";
   const answers = [other, `${other}row&name=${master(3)}&host=10.0.0.21\n`];
   const [sent, said]: [string[], string[]] = [[], []];

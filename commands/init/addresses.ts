@@ -1,6 +1,6 @@
 /** Which of a host's addresses is the one that the cluster knows it by. */
 import type { ClusterFacts } from "../../providers/openshift/cluster/facts.ts";
-import { addressMatcher, isIpLiteral } from "../../providers/openshift/host/addresses.ts";
+import { addressMatcher, commonPrefixLength, isIpLiteral } from "../../providers/openshift/host/addresses.ts";
 
 export interface AskedHost {
   /** `openshift_ip`. */
@@ -33,20 +33,9 @@ export function clusterAddress(
   if (isIpLiteral(own) && (ofNode.length === 0 || isOfEither(own))) return { address: own };
   const candidates = [...new Set(ofNode.length > 0 ? ofNode : [ssh, ...addresses].filter(isIpLiteral))];
   // within the masters' network the first wins: a later one may be an address that moves between hosts
-  const nearness = (address: string): number => Math.min(sameBits(address, near ?? ""), 24);
+  const nearness = (address: string): number => Math.min(commonPrefixLength(address, near ?? "") ?? 0, 24);
   const [address = ssh, ...others] = candidates.toSorted((a, b) => nearness(b) - nearness(a));
   return others.length === 0 || nearness(address) === 24
     ? { address }
     : { address, guess: `a guess: it also has ${others.join(", ")}` };
 }
-
-/** How many leading bits two IPv4 addresses share. */
-function sameBits(a: string, b: string): number {
-  const [left, right] = [addressAsNumber(a), addressAsNumber(b)];
-  return left === undefined || right === undefined ? 0 : Math.clz32(left ^ right);
-}
-
-const addressAsNumber = (address: string): number | undefined =>
-  /^(?:\d{1,3}\.){3}\d{1,3}$/.test(address)
-    ? address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0)
-    : undefined;

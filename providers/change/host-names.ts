@@ -96,7 +96,7 @@ export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean 
   facts.listeners.some(({ port }) => port === 2379);
 
 /** Names that every host has, such as localhost, identify none. */
-const isDistinctive = (name: string): boolean =>
+export const isDistinctive = (name: string): boolean =>
   /^[\x21-\x7e]+$/.test(name) && !/^(?:localhost\b.*|127\..*|::1)$/i.test(name);
 
 interface SeenNames {

@@ -1,7 +1,7 @@
 /** The data that a host serves or stores. A drain moves none of it. */
 import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
-import { firstFew, namespacedName } from "../node-drain/drain-rehearsal.ts";
+import { firstFew, hasPodEnded, namespacedName } from "../node-drain/drain-rehearsal.ts";
 import type { RoomPod } from "../node-drain/room/facts.ts";
 import type { PersistentVolume, RemoteSources } from "../node-drain/room/volumes.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
@@ -134,7 +134,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
   const node = nodeNameOf(name, change);
   const pods = ifReachable(world.cluster)?.pods[name] ?? [];
   return pods
-    .filter((pod) => !["Succeeded", "Failed"].includes(pod.phase) && isStorageServer(pod))
+    .filter((pod) => !hasPodEnded(pod) && isStorageServer(pod))
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
       // a project's node selector adds labels of the cluster, such as the Node's role

@@ -2,9 +2,10 @@
 import type { Change, World } from "../change/world.ts";
 import { firstFew } from "../node-drain/drain-rehearsal.ts";
 import { type HostEgress, patchSubnetWords } from "../openshift/cluster/host-egress.ts";
-import { leavesAs, leavingAs } from "../openshift/host/change-hosts.ts";
+import { commonPrefixLength } from "../openshift/host/addresses.ts";
+import { leavesAs } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
-import { nodeNameOf } from "../openshift/host/identity.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../openshift/host/identity.ts";
 import { sh } from "../text/quote.ts";
 import type { Dependent, Dependents, Loss } from "./dependent.ts";
 import type { EgressFacts, EgressProject, HostSubnet } from "./egress-facts.ts";
@@ -28,7 +29,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   const kept = projects.filter((project) => !lost.includes(project));
   const found: Dependent[] = [];
   if (lost.length > 0) {
-    const leaving = new Set(Object.keys(leavingAs(change, "node")).map((host) => nodeNameOf(host, change)));
+    const leaving = nodesBeingRemoved(change);
     const sources = egress.subnets.filter((subnet) => leaving.has(subnet.name) && subnet.egressIPs.length > 0);
     const target = chooseTargets(sources, remaining).get(own);
     const { release, take } = moveCommands(own, [...new Set(lost.flatMap(ipsOf))], target);
@@ -66,9 +67,7 @@ const takesOver = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProjec
 /** The SDN of 3.11 is IPv4 only. */
 function isInCidr(ip: string, cidr: string): boolean {
   const [network = "", bits = "32"] = cidr.split("/");
-  const prefixOf = (address: string): number =>
-    Math.floor(address.split(".").reduce((sum, byte) => sum * 256 + Number(byte), 0) / 2 ** (32 - Number(bits)));
-  return prefixOf(ip) === prefixOf(network);
+  return (commonPrefixLength(ip, network) ?? -1) >= Number(bits);
 }
 
 /**

@@ -4,9 +4,8 @@ import { groupBy } from "../collections.ts";
 import { staysOnNode } from "../node-drain/drain-rehearsal.ts";
 import type { RoomNode, RoomPod } from "../node-drain/room/facts.ts";
 import { type HostPath, type PersistentVolume, meetsNodeTerms } from "../node-drain/room/volumes.ts";
-import { leavingAs } from "../openshift/host/change-hosts.ts";
 import { ifKnown, ifReachable } from "../openshift/host/facts.ts";
-import { nodeNameOf } from "../openshift/host/identity.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../openshift/host/identity.ts";
 
 /** Runtime state, logs, devices and the host's own settings. */
 const systemPath =
@@ -54,14 +53,14 @@ export function findVolumesOnHost(
 ): VolumesOnHost {
   const called = nodeNameOf(name, change);
   const nodes = labelledNodes(world);
-  const leaving = new Set(Object.keys(leavingAs(change, "node")).map((host) => nodeNameOf(host, change)));
+  const leaving = nodesBeingRemoved(change);
   const remaining = nodes.filter((node) => !leaving.has(node.name));
   // a deleted Node had at least this label
   const own = nodes.find((node) => node.name === called) ?? {
     name: called,
     labels: new Map([["kubernetes.io/hostname", called]]),
   };
-  const writers = groupBy(
+  const usesByClaim = groupBy(
     (ifKnown(world.room)?.pods ?? [])
       .filter((pod) => pod.node !== "" && !staysOnNode(pod))
       .flatMap(({ node, volumes: { claims } }) => claims.map((claim) => ({ node, ...claim }))),
@@ -69,7 +68,7 @@ export function findVolumesOnHost(
   );
   const nodeNames = new Set([called, ...nodes.map((node) => node.name)]);
   const locate = ({ claim, affinity, hints }: PersistentVolume): keyof VolumesOnHost | undefined => {
-    const uses = writers.get(claim) ?? [];
+    const uses = usesByClaim.get(claim) ?? [];
     if (uses.some(({ node, isWritable }) => node === called && isWritable)) return "certain";
     const recorded = affinity.length > 0 ? [] : hints.filter((hint) => nodeNames.has(hint));
     if (recorded.length > 0) return recorded.includes(called) ? "certain" : undefined;

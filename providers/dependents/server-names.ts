@@ -1,4 +1,5 @@
 /** Whether the server of a volume is a given host, by any of its names or addresses. */
+import { isDistinctive } from "../change/host-names.ts";
 import type { Change, World } from "../change/world.ts";
 import { canonicalAddress, isIpLiteral, mayBeSameHost } from "../openshift/host/addresses.ts";
 import { logInsOf } from "../openshift/host/change-hosts.ts";
@@ -24,8 +25,8 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     fullName,
     ...addresses.filter((address) => !isShared(address)),
   ]
-    .map(canonicalAddress)
-    .filter((alias) => alias !== "" && !/^(?:localhost\b|127\.)/.test(alias));
+    .filter(isDistinctive)
+    .map(canonicalAddress);
 }
 
 /** The function answers undefined for a name that does not resolve and is not like one of the host's. */

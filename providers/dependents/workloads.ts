@@ -3,21 +3,20 @@ import type { Change, World } from "../change/world.ts";
 import { groupBy } from "../collections.ts";
 import { namespacedName, staysOnNode } from "../node-drain/drain-rehearsal.ts";
 import type { RoomFacts, RoomPod } from "../node-drain/room/facts.ts";
-import { isRegistryPod, isRouterPod, rehearseRoom, workloadNameOf } from "../node-drain/room/rehearsal.ts";
-import { leavingAs } from "../openshift/host/change-hosts.ts";
+import { isRouterOrRegistryPod, isRouterPod, rehearseRoom, workloadNameOf } from "../node-drain/room/rehearsal.ts";
 import { ifKnown } from "../openshift/host/facts.ts";
-import { nodeNameOf } from "../openshift/host/identity.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../openshift/host/identity.ts";
 import type { Dependent, Dependents } from "./dependent.ts";
 
 const workloadOf = (pod: RoomPod): string => namespacedName({ namespace: pod.namespace, name: workloadNameOf(pod) });
-
-const isInfrastructure = (pod: RoomPod): boolean => isRouterPod(pod) || isRegistryPod(pod);
 
 export function findTiedWorkloads(name: string, { room }: World, change: Change): Partial<Dependents> {
   const facts = ifKnown(room);
   if (facts === undefined) return {};
   const node = nodeNameOf(name, change);
-  const own = facts.pods.filter((pod) => pod.node === node && !pod.ending && (pod.pinned || isInfrastructure(pod)));
+  const own = facts.pods.filter(
+    (pod) => pod.node === node && !pod.ending && (pod.pinned || isRouterOrRegistryPod(pod)),
+  );
   return {
     found: [...groupBy(own, workloadOf).values()].flatMap(([pod]) =>
       pod.pinned ? [pinnedWorkload(pod)] : lastProvider(pod, facts, change),
@@ -37,7 +36,7 @@ function pinnedWorkload(pod: RoomPod): Dependent {
 /** Empty if a pod of the same router or registry is ready on a remaining host, or can be scheduled on one. */
 function lastProvider(pod: RoomPod, facts: RoomFacts, change: Change): Dependent[] {
   const { moving, unplaced } = rehearseRoom(facts, change);
-  const leaving = new Set(Object.keys(leavingAs(change, "node")).map((name) => nodeNameOf(name, change)));
+  const leaving = nodesBeingRemoved(change);
   const isPeer = (other: RoomPod): boolean =>
     other.namespace === pod.namespace && workloadOf(other) === workloadOf(pod);
   // a remaining pod that is not ready does not replace one that is

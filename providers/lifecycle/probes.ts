@@ -8,7 +8,6 @@ import type { StorageFacts } from "../dependents/storage-facts.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
-import type { RemoteSources } from "../node-drain/room/volumes.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
 import type { MemberAddress, MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
@@ -69,8 +68,8 @@ export interface ClusterProbes {
   cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
   /** @param jobs also lists the unfinished Jobs */
   budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, jobs: boolean): Promise<BudgetFacts | Unknown>;
-  /** @param ofPods the volumes that pods declare without a PersistentVolume */
-  storage(host: RemoteHost, ofPods: readonly RemoteSources[]): Promise<StorageFacts | Unknown>;
+  /** @param room without it, the volumes are listed on their own */
+  storage(host: RemoteHost, room: RoomFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   capacity(host: RemoteHost): Promise<RoomFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;

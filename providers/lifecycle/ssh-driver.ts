@@ -18,7 +18,6 @@ import { probeKeptTexts } from "../master-return/look.ts";
 import { lookAtNewMachine } from "../master-return/new-machine/look.ts";
 import { askForBudgets } from "../node-drain/look.ts";
 import { askForRoom } from "../node-drain/room/look.ts";
-import { roomProbe } from "../node-drain/room/probe.ts";
 import { clusterFacts } from "../openshift/cluster/facts.ts";
 import { clusterProbe } from "../openshift/cluster/probe.ts";
 import { balancerFacts } from "../openshift/haproxy/facts.ts";
@@ -68,7 +67,7 @@ const probes: Probes = {
   budgets: askForBudgets,
   storage: probeStorage,
   egress: probeEgress,
-  capacity: (host) => askForRoom(host, roomProbe()),
+  capacity: askForRoom,
   members: (host, members) => surveyThrough(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,
 

@@ -9,7 +9,7 @@ import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type MasterFacts, isEmptyMachine } from "../openshift/master/facts.ts";
-import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { hostPatterns } from "../retirement-report/leftovers/words.ts";
 import { haproxiesIn } from "../settings.ts";
@@ -65,15 +65,14 @@ async function lookAtKeptTexts(session: LookAccess, world: World, change: Change
   return kept;
 }
 
-export async function probeKeptTexts(
+export function probeKeptTexts(
   host: RemoteHost,
   paths: readonly string[],
   pattern: string,
 ): Promise<KeptTexts | Unknown> {
   const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * largestFile };
   const parse = (stdout: string): KeptTexts => ({ texts: keptTexts(stdout, paths) });
-  const answer = await askHost(host, keptTextsProbe(paths, pattern), options, parse);
-  return isReachable(answer) ? answer : { unknown: answer.unreachable };
+  return askOrUnknown(host, keptTextsProbe(paths, pattern), options, parse);
 }
 
 function editedPaths(name: string, { hosts, balancers, nodes }: World): string[] {

@@ -52,10 +52,8 @@ export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.ma
 
 export { isNodeRestored };
 
-function missingCredentials(name: string, { forReturn }: World): ArchivedCredentials | undefined {
-  const credentials = forReturn?.credentials[name];
-  return credentials === undefined || "unknown" in credentials ? undefined : credentials;
-}
+const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
+  ifKnown(forReturn?.credentials[name]);
 
 /** As it is, or as it will be once it is put back. */
 export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>

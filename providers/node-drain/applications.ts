@@ -6,7 +6,7 @@ import { leavesAs } from "../openshift/host/change-hosts.ts";
 import { ifKnown, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { type Budget, selectsPod } from "./disruption-budgets.ts";
 import { controllerKey, isEvictable, mustMove, namespacedName, staysOnNode } from "./drain-rehearsal.ts";
-import type { RoomPod } from "./room/facts.ts";
+import type { RoomFacts, RoomPod } from "./room/facts.ts";
 import { rehearseRoom } from "./room/rehearsal.ts";
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
@@ -23,21 +23,38 @@ export const controllerInWords = ({ namespace, controller }: ControlledPod): str
 export const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
   pod.owner !== "" && pod.owner !== "Job" && !staysOnNode(pod);
 
+/** Gives the same text for all pods of an application. */
+type ApplicationOf = (pod: ControlledPod) => string;
+
+/** Preflight and the drain's plan need the same result several times, and it takes an index of all pods. */
+const lastApplications = new WeakMap<
+  RoomFacts,
+  { readonly pdbs: readonly Budget[] | undefined; readonly applicationOf: ApplicationOf }
+>();
+
 /**
  * Pods are one application if they share a controller, a DeploymentConfig, a PDB or a Service, directly or through
  * other pods.
- * @returns a function that gives the same text for all pods of an application
  */
-export function findApplications({ room, budgets }: World): (pod: ControlledPod) => string {
-  const facts = ifKnown(room);
-  const replicas = (facts?.pods ?? []).filter(isReplica);
-  const services = (facts?.services ?? [])
+export function findApplications({ room, budgets }: World): ApplicationOf {
+  const [facts, pdbs] = [ifKnown(room), ifKnown(budgets)?.budgets];
+  if (facts === undefined) return controllerKey;
+  const known = lastApplications.get(facts);
+  if (known !== undefined && known.pdbs === pdbs) return known.applicationOf;
+  const applicationOf = groupApplications(facts, pdbs ?? []);
+  lastApplications.set(facts, { pdbs, applicationOf });
+  return applicationOf;
+}
+
+function groupApplications(facts: RoomFacts, pdbs: readonly Budget[]): ApplicationOf {
+  const replicas = facts.pods.filter(isReplica);
+  const services = facts.services
     .filter(({ selector }) => selector.size > 0)
     .map(({ namespace, selector }) => ({ namespace, selector: { labels: selector, requirements: [] } }));
   const deployed = replicas.filter(({ config }) => config !== "");
   const groups = [
     ...groupBy(deployed, ({ namespace, config }) => `${namespace}/${config}`).values(),
-    ...[...services, ...(ifKnown(budgets)?.budgets ?? [])].map(podSelector(replicas)),
+    ...[...services, ...pdbs].map(podSelector(replicas)),
   ];
   // union-find over the controllers
   const parents = new Map<string, string>();

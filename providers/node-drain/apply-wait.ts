@@ -5,8 +5,7 @@ import { groupBy } from "../collections.ts";
 import { controllerInWords } from "./applications.ts";
 import { controllerKey, firstFew } from "./drain-rehearsal.ts";
 import type { RoomPod } from "./room/facts.ts";
-import { askForRoom } from "./room/look.ts";
-import { workloadProbe } from "./room/probe.ts";
+import { askForWorkloads } from "./room/look.ts";
 
 /** Seconds between two queries for pods. */
 const secondsBetweenLooks = 2;
@@ -24,7 +23,7 @@ export function awaitPods(
 ): Promise<readonly RoomPod[]> {
   const ask = async (): Promise<{ done: readonly RoomPod[] } | { seen: string }> => {
     context.session.interruption.require();
-    const facts = await askForRoom(hostOfChange(context, wait.host), workloadProbe([...new Set(wait.namespaces)]));
+    const facts = await askForWorkloads(hostOfChange(context, wait.host), [...new Set(wait.namespaces)]);
     if ("unknown" in facts) return { seen: facts.unknown };
     const pods = facts.pods.filter(({ ending }) => !ending);
     const seen = trouble(pods);

@@ -7,17 +7,17 @@ import { type Budget, type BudgetFacts, selectsPod } from "./disruption-budgets.
 /** Static pods and those of daemon sets stay where they are. */
 export const staysOnNode = ({ mirror, owner }: Pick<PodFacts, "mirror" | "owner">): boolean =>
   mirror || owner === "DaemonSet" || owner === "Node";
-const hasEnded = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
+export const hasPodEnded = ({ phase }: PodFacts): boolean => phase === "Succeeded" || phase === "Failed";
 
 /** A pod that a drain has to move. */
-export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasEnded(pod);
+export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodEnded(pod);
 
 /** A host is not drained while it has such a pod. @param pinned controllers whose pods come back on the same Node */
 export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
   isEvictable(pod) && !pinned.includes(controllerKey(pod));
 
 /** A pod that has ended, and that a drain deletes. */
-export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasEnded(pod);
+export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPodEnded(pod);
 
 /**
  * Finished pods that hold up a drain of 3.11: its oc refuses one with an `emptyDir` unless all local data may be

@@ -5,7 +5,7 @@ import type { Step, Steps } from "../change/step.ts";
 import { type Change, isBeyondDraining, type World } from "../change/world.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import { leavingMasters, stayingMasters } from "../openshift/host/change-hosts.ts";
-import { ifReachable } from "../openshift/host/facts.ts";
+import { ifKnown, ifReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { sh } from "../text/quote.ts";
 import { Unanswered } from "../text/refusal.ts";
@@ -38,14 +38,14 @@ interface NodeToDrain {
 
 /** The nodes that are not drained yet; those that a budget blocks now come last. */
 export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
-  const { budgets } = world;
+  const budgets = ifKnown(world.budgets);
   const cluster = ifReachable(world.cluster);
   const applicationOf = findApplications(world);
   const all = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
     if (!isLeavingNode(name, change) || isBeyondDraining(name, world, change)) return [];
     const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
     if (unschedulable && podsToMove(name, world).length === 0) return [];
-    const rehearsal = budgets && !("unknown" in budgets) ? rehearseDrain(name, pods, budgets) : undefined;
+    const rehearsal = budgets && rehearseDrain(name, pods, budgets);
     // pods whose budgets are not known may share one
     const under = pods.flatMap((_pod, at) => rehearsal?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
     const shares = new Set([...under, ...pods.filter(isReplica).map(applicationOf)]);

@@ -1,12 +1,13 @@
 /** A haproxy on a master or a node: it must be told apart from the host's other services. */
 import type { Judgement } from "../change/judgement.ts";
+import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import { allBinds, bindInWords } from "../openshift/haproxy/binds.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { portOfApi } from "../openshift/haproxy/probe.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../openshift/haproxy/servers.ts";
-import { addressMatcher } from "../openshift/host/addresses.ts";
-import { allWithRole, leavingNodes, returningMasters } from "../openshift/host/change-hosts.ts";
+import { isAddressOf } from "../openshift/host/addresses.ts";
+import { allWithRole, returningMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf } from "../openshift/host/identity.ts";
 import type { HaproxySettings } from "../settings.ts";
@@ -17,8 +18,7 @@ export function judgeSharedBalancer(name: string, world: World, change: Change):
   const [entry, facts] = [change.settings.loadBalancers[name], ifReachable(world.balancers[name])];
   if (entry?.kind !== "haproxy" || facts === undefined) return {};
   const isMaster = name in allWithRole(change, "master") || name in returningMasters(change);
-  const isLeavingNode = name in leavingNodes(change);
-  if (!isMaster && !isLeavingNode) return {};
+  if (!isMaster && !isLeavingNode(name, change)) return {};
   const apiPort = isMaster ? hostApiPort(identityOf(name, change)) : undefined;
   const problems = [
     ...(isMaster ? apiPortProblems(name, entry, facts, change) : []),
@@ -41,7 +41,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
   const bind = unlessRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
   if (bind !== undefined)
     return [`haproxy binds ${bindInWords(bind)}, and this master's API uses the same port: give haproxy another port`];
-  const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && addressMatcher(identity)(addressPart(api));
+  const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));
   return isOwnApi
     ? [`${api} is this master's own API, not haproxy: correct or delete openshift-masters:loadBalancers.${name}.api`]
     : [];

@@ -26,8 +26,7 @@ async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptio
       played.fake("oc", `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`);
       played.fake("getent", `[ "$2" = files.example.com ] && echo "${site.node(1).address} STREAM $2"`);
       const room = await probes.capacity(host);
-      const ofPods = (ifKnown(room)?.pods ?? []).map(({ volumes }) => volumes);
-      return { room, storage: await probes.storage(host, ofPods), egress: await probes.egress(host) };
+      return { room, storage: await probes.storage(host, ifKnown(room)), egress: await probes.egress(host) };
     });
   } finally {
     played.remove();
@@ -147,6 +146,13 @@ it("a pod with nodeName in its template is refused; once that is accepted, it do
   const { plan } = await stack.acknowledge("no-host-left:licences-1").mustUp();
   assert.doesNotMatch(oneLineOf(plan), /none stays Pending|1 pod moves/);
   assert.equal(stack.cluster.findNode(nodeName(1)), undefined);
+});
+
+it("the volumes are listed on their own if the pods cannot be listed", async () => {
+  const volume = { kind: "PersistentVolume", metadata: { name: "pv-1" }, spec: { nfs: { server: "10.0.0.9" } } };
+  const { room, storage } = await collectFacts([volume], { failing: "/api/v1/pods" });
+  assert.equal(ifKnown(room), undefined);
+  assert.deepEqual(ifKnown(storage)?.volumes[0]?.servers, [{ protocol: "NFS", host: "10.0.0.9" }]);
 });
 
 describe("the egress IPs", () => {

@@ -16,7 +16,7 @@ import { checkSettings } from "../../providers/settings.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";
 import { Interrupter, failAt, killAt } from "../../simulator/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
-import { type ClusterShape, setPower, site } from "../../simulator/model/install.ts";
+import { type ClusterShape, site } from "../../simulator/model/install.ts";
 import { appBudget, appPod, nfsVolume, routerReplica } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Run, Stack, UpOptions } from "../../simulator/stack.ts";
@@ -27,6 +27,7 @@ import {
   masterName,
   nodeName,
   oneLineOf,
+  powerOff,
   quickUp,
   refusalOfUp,
 } from "./support.ts";
@@ -106,7 +107,7 @@ describe("a volume that a host serves", () => {
 
   it("is only reported for a host that is gone", async () => {
     const stack = await stackWith(servedBy(node1));
-    setPower(stack.cluster, stack.cluster.machine(node1), false);
+    powerOff(stack, node1);
     const { plan } = await stack.deleteLine(node1).acknowledge(`host-gone:${node1}`).mustUp();
     assert.match(oneLineOf(plan), /serves the NFS volume pv-1/);
   });

@@ -25,6 +25,7 @@ import {
   etcdName,
   masterName,
   oneLineOf,
+  powerOff,
   quickUp,
   refusalOfUp,
   textsOfSite,
@@ -51,8 +52,6 @@ const headOf = ({ plan }: Run): string[] =>
     .split("\n", 3)
     .filter(Boolean)
     .map((line) => line.trim());
-
-const powerOff = ({ cluster }: Stack, name: string): void => setPower(cluster, cluster.machine(name), false);
 
 /** Whatever step a run is killed at, the next one ends with the same files, and no snapshot is skipped. */
 async function assertResumes(start: Stack): Promise<void> {

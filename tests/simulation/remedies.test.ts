@@ -11,14 +11,14 @@ import { type Unknown, isReachable } from "../../providers/openshift/host/facts.
 import { settingsSchema } from "../../providers/settings.ts";
 import type { RefusalCode } from "../../providers/text/refusal-codes.ts";
 import { killAt } from "../../simulator/interruption.ts";
-import { addMaster, editHaproxies, installCluster, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import { addMaster, editHaproxies, installCluster, reinstall, site } from "../../simulator/model/install.ts";
 import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
 import { appPod, nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFormat2 } from "../../simulator/released-state.ts";
 import { Stack, type UpOptions } from "../../simulator/stack.ts";
 import { beforeArrival, withFinishedFiles } from "../ledger/stories.ts";
-import { etcdName, masterName, nodeName, quickUp } from "./support.ts";
+import { etcdName, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 interface Scenario {
   /** The codes of the reasons that offer a risk. */
@@ -36,11 +36,6 @@ const [node0, lb1] = [nodeName(0), site.balancer(1).name];
 const withNodes = (): Promise<Stack> => adoptedStack({ nodes: 2 }, { retireNodes: true });
 const withEtcdApart = (members: number): Promise<Stack> =>
   adoptedStack({ members: Array.from({ length: members }, (_, n) => site.etcd(n)) });
-
-function powerOff(stack: Stack, name: string): Stack {
-  setPower(stack.cluster, stack.cluster.machine(name), false);
-  return stack;
-}
 
 function withPool(stack: Stack, name: string, hosts: readonly NamedHost[], port: number): Stack {
   for (const host of hosts) stack.cluster.machine(host.name).otherPorts.push(...(port === 8443 ? [] : [port]));

@@ -15,7 +15,6 @@ import {
   installCluster,
   reinstall,
   removeMemberOf,
-  setPower,
   site,
 } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
@@ -27,6 +26,7 @@ import {
   assertNoUpdate,
   masterName,
   nodeName,
+  powerOff,
   quickUp,
   refusalOfUp,
   startedOn,
@@ -42,8 +42,6 @@ const textsWithout = (cluster: Cluster, ...except: string[]): Record<string, str
   mapValues(textsOfSite(cluster, ...except), (text, key) =>
     key === "inventory" ? text.split("\n").sort().join("\n") : text.replace(",172.30.0.1", ""),
   );
-
-const powerOff = ({ cluster }: Stack, name: string): void => setPower(cluster, cluster.machine(name), false);
 
 describe("a master's machine is lost, and an empty one has its name and address", () => {
   const replace = (stack: Stack, name: string): Stack =>

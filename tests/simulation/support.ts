@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { Step } from "../../providers/change/step.ts";
 import { type Stop, killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
-import { site } from "../../simulator/model/install.ts";
+import { setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 import { sampleOf } from "../samples.ts";
@@ -14,6 +14,11 @@ export const etcdName = (n: number): string => site.etcd(n).name;
 
 /** A successful `up` without a preview, which halves its cost. */
 export const quickUp = (stack: Stack, stop?: Stop): Promise<Run> => stack.mustUp({ skipPreview: true, stop });
+
+export function powerOff(stack: Stack, name: string): Stack {
+  setPower(stack.cluster, stack.cluster.machine(name), false);
+  return stack;
+}
 
 export const oneLineOf = (text: string): string => text.replace(/\s+/g, " ");
 

@@ -9,7 +9,7 @@ import { describeTakeOut } from "../../load-balancer-pool/plan.ts";
 import type { HostIdentity } from "../../openshift/host/addresses.ts";
 import { withLeaving, withReturning, withStaying } from "../../openshift/host/change-edits.ts";
 import { returningHosts, returningMasters, stayingHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
-import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { ifKnown, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { hostApiPort, identityOf } from "../../openshift/host/identity.ts";
 import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
 import { asMembers, hasRole } from "../../openshift/host/roles.ts";
@@ -27,10 +27,8 @@ declare module "../../change/step.ts" {
 }
 
 /** The archive that is still to be put back there. */
-export function archiveDue(name: string, { forReturn }: World): MasterArchive | undefined {
-  const archive = forReturn?.archives?.[name];
-  return archive === undefined || "unknown" in archive ? undefined : archive;
-}
+export const archiveDue = (name: string, { forReturn }: World): MasterArchive | undefined =>
+  ifKnown(forReturn?.archives?.[name]);
 
 export function restoreSteps(host: string, world: World): Step[] {
   const due = archiveDue(host, world);

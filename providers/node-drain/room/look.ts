@@ -5,20 +5,23 @@ import type { Change, World } from "../../change/world.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
 import { stayingAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable, type Unknown } from "../../openshift/host/facts.ts";
-import { askHost, type RemoteHost } from "../../remote/host/host.ts";
+import { askOrUnknown, type RemoteHost } from "../../remote/host/host.ts";
 import { isEvictable } from "../drain-rehearsal.ts";
 import { roomFacts, type RoomFacts } from "./facts.ts";
-import { roomProbeSeconds } from "./probe.ts";
+import { allPodsSeconds, roomProbe, roomProbeSeconds, workloadProbe } from "./probe.ts";
 
 /** Bytes of an answer that are taken, as base64: enough for 100,000 pods. */
 const largestRoomAnswer = 2 ** 27;
 
 /** Never throws: what could not be asked is `unknown`, with the reason. */
-export async function askForRoom(host: RemoteHost, script: string): Promise<RoomFacts | Unknown> {
-  const options = { what: "asking what pods want", deadline: roomProbeSeconds, limit: largestRoomAnswer };
-  const facts = await askHost(host, script, options, roomFacts);
-  return "unreachable" in facts ? { unknown: facts.unreachable } : facts;
-}
+const askForRows = (host: RemoteHost, script: string, deadline: number): Promise<RoomFacts | Unknown> =>
+  askOrUnknown(host, script, { what: "asking what pods want", deadline, limit: largestRoomAnswer }, roomFacts);
+
+export const askForRoom = (host: RemoteHost): Promise<RoomFacts | Unknown> =>
+  askForRows(host, roomProbe(), roomProbeSeconds);
+
+export const askForWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<RoomFacts | Unknown> =>
+  askForRows(host, workloadProbe(namespaces), allPodsSeconds + 30);
 
 /** The first remaining master that answers; the cluster is queried through it. */
 export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {

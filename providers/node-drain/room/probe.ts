@@ -6,7 +6,7 @@ import { quote } from "../../text/quote.ts";
 import { nodeTermsTemplate, podVolumesTemplate, volumesPart } from "./volumes.ts";
 
 /** Seconds for the list of all pods: a large cluster has tens of thousands. */
-const allPodsSeconds = 120;
+export const allPodsSeconds = 120;
 
 const { word, field, within, each, pairs, labels, annotation, requirement } = rowTemplate;
 

@@ -2,8 +2,7 @@
 import { leavingNodeNames } from "../../change/nodes.ts";
 import type { Change } from "../../change/world.ts";
 import { groupBy } from "../../collections.ts";
-import { leavingAs } from "../../openshift/host/change-hosts.ts";
-import { nodeNameOf } from "../../openshift/host/identity.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../../openshift/host/identity.ts";
 import type { RoomFacts, RoomPod } from "./facts.ts";
 import { type Placement, placePods, suitsLabels, type UnplacedPod } from "./placement.ts";
 
@@ -32,8 +31,8 @@ export interface RoomRehearsal extends Placement {
 export const isRouterPod = ({ namespace, labels, images }: RoomPod): boolean =>
   (namespace === "default" && labels.has("router")) || images.some((image) => /haproxy-router\b/.test(image));
 
-export const isRegistryPod = ({ namespace, labels }: RoomPod): boolean =>
-  namespace === "default" && labels.has("docker-registry");
+export const isRouterOrRegistryPod = (pod: RoomPod): boolean =>
+  isRouterPod(pod) || (pod.namespace === "default" && pod.labels.has("docker-registry"));
 
 /** Undefined for a pod whose controller is of another kind, such as a DaemonSet. */
 function scalableWorkloadOf({ namespace, owner, controller, config, labels }: RoomPod): Workload | undefined {
@@ -48,7 +47,7 @@ function scalableWorkloadOf({ namespace, owner, controller, config, labels }: Ro
 
 /** Undefined for any pod but those of a router or the registry that can be scaled. */
 export const infrastructureOf = (pod: RoomPod): Workload | undefined =>
-  isRouterPod(pod) || isRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
+  isRouterOrRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
 
 /** The name of the object that an administrator edits: a DeploymentConfig, a Deployment, a controller, or the pod. */
 export const workloadNameOf = (pod: RoomPod): string => scalableWorkloadOf(pod)?.name ?? (pod.controller || pod.name);
@@ -61,12 +60,12 @@ export const workloadKey = (workload: Workload | undefined): string =>
 const lastRehearsal = new WeakMap<RoomFacts, { readonly who: string; readonly result: RoomRehearsal }>();
 
 export function rehearseRoom(facts: RoomFacts, change: Change): RoomRehearsal {
-  const nodesOf = (names: readonly string[]): string[] => names.map((name) => nodeNameOf(name, change));
-  const [plain, all] = [nodesOf(leavingNodeNames(change)), nodesOf(Object.keys(leavingAs(change, "node")))];
-  const who = JSON.stringify([plain, all]);
+  const plain = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
+  const all = nodesBeingRemoved(change);
+  const who = JSON.stringify([plain, [...all]]);
   const known = lastRehearsal.get(facts);
   if (known?.who === who) return known.result;
-  const result = placeAndScale(facts, new Set(plain), new Set(all));
+  const result = placeAndScale(facts, new Set(plain), all);
   lastRehearsal.set(facts, { who, result });
   return result;
 }

@@ -55,3 +55,14 @@ export function mayBeSameHost(called: string, name: string): boolean {
 /** Whether the host's short or full host name matches `name`. */
 export const hasHostName = ({ hostname, fullName = "" }: IdentityFacts, name: string): boolean =>
   mayBeSameHost(hostname, name) || mayBeSameHost(fullName, name);
+
+/** How many leading bits two IPv4 addresses share; undefined if either is not one. */
+export function commonPrefixLength(a: string, b: string): number | undefined {
+  const [left, right] = [addressAsNumber(a), addressAsNumber(b)];
+  return left === undefined || right === undefined ? undefined : Math.clz32(left ^ right);
+}
+
+const addressAsNumber = (address: string): number | undefined =>
+  /^(?:\d{1,3}\.){3}\d{1,3}$/.test(address)
+    ? address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0)
+    : undefined;

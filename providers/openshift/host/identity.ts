@@ -1,6 +1,6 @@
 import { mapValues, ownValue } from "../../collections.ts";
 import type { HostIdentity } from "./addresses.ts";
-import { type KnownHosts, addressInChange, allWithRole, returningHosts, stayingAs } from "./change-hosts.ts";
+import { type KnownHosts, addressInChange, allWithRole, leavingAs, returningHosts, stayingAs } from "./change-hosts.ts";
 import type { HostAddresses } from "./facts.ts";
 import { withRole } from "./roles.ts";
 
@@ -38,6 +38,10 @@ export const hostsOfStayingMembers = (change: KnownHosts): HostAddresses => ({
 
 /** The name of a declared host's Node. */
 export const nodeNameOf = (name: string, { hosts }: KnownHosts): string => ownValue(hosts, name)?.names?.node ?? name;
+
+/** The names that the cluster has for the Nodes of the leaving hosts. */
+export const nodesBeingRemoved = (change: KnownHosts): ReadonlySet<string> =>
+  new Set(Object.keys(leavingAs(change, "node")).map((name) => nodeNameOf(name, change)));
 
 /** Declared names → names of their Nodes. */
 export const nodeNames = (names: readonly string[], change: KnownHosts): Record<string, string> =>

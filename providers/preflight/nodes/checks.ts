@@ -7,7 +7,7 @@ import { isEvictable } from "../../node-drain/drain-rehearsal.ts";
 import { isRouterPod } from "../../node-drain/room/rehearsal.ts";
 import { hostServerEntries } from "../../openshift/haproxy/edit.ts";
 import { identityAtBalancer } from "../../openshift/haproxy/switch.ts";
-import { ifReachable, isReachable } from "../../openshift/host/facts.ts";
+import { ifKnown, ifReachable, isReachable } from "../../openshift/host/facts.ts";
 import { hostsOfStayingMembers, nodeNameOf } from "../../openshift/host/identity.ts";
 import { type MasterFacts, runsEtcd } from "../../openshift/master/facts.ts";
 import { hostsInBrief } from "../../pages/outline.ts";
@@ -100,7 +100,7 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
 
 /** Clients may reach a router by DNS, or through a load balancer whose pools are not ours to edit. */
 export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, change) => {
-  const routers = room === undefined || "unknown" in room ? [] : room.pods.filter(isRouterPod);
+  const routers = (ifKnown(room)?.pods ?? []).filter(isRouterPod);
   const isInPool = (name: string): boolean =>
     Object.values(balancers).some(
       (facts) =>

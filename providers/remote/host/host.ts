@@ -1,5 +1,5 @@
 import type { Readable } from "node:stream";
-import type { Unreachable } from "../../openshift/host/facts.ts";
+import type { Unknown, Unreachable } from "../../openshift/host/facts.ts";
 import { messageOf } from "../../text/refusal.ts";
 import type { RemoteError } from "./errors.ts";
 
@@ -108,4 +108,15 @@ export async function askHost<T>(
   } catch (error) {
     return { unreachable: messageOf(error) };
   }
+}
+
+/** `askHost` for facts that are `unknown` if the host does not answer. */
+export async function askOrUnknown<T extends object>(
+  host: ScriptRunner,
+  script: string,
+  options: Pick<CommandOptions, "what" | "deadline" | "limit">,
+  read: (stdout: string) => T | Unknown,
+): Promise<T | Unknown> {
+  const facts = await askHost(host, script, options, read);
+  return "unreachable" in facts ? { unknown: facts.unreachable } : facts;
 }

@@ -78,8 +78,8 @@ export function answerFor(
   const judged = judgeChange(world, change, before);
   const against = [...judged.refusals, ...judged.passing];
   const { acknowledge } = change.settings;
-  // a silent host may be alive, and a member that is down is something to mend: neither risk is suggested here,
-  // nor one for a check that could not be made
+  // no risk is suggested for an unreachable host, which may still be running, for a member that is down and needs
+  // repair, or for a check that could not be made
   const risks = missingRisks(against.filter(({ code }) => !code.endsWith("-unanswered"))).filter(
     (risk) => !/^(?:host-gone|member-down):/.test(risk),
   );

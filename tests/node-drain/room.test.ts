@@ -204,7 +204,7 @@ describe("routers and the registry", () => {
     ]);
   });
 
-  it("of a master are told as Pending, and nothing is scaled", () => {
+  it("of a master are reported as Pending, and nothing is scaled", () => {
     const pods = [routerPod("infra-0"), routerPod(master(3))];
     const world = {
       ...healthyWorld(4),

@@ -37,6 +37,7 @@ import { egressProbe } from "../providers/dependents/egress-facts.ts";
 import { serverProbe, volumeProbe } from "../providers/dependents/storage-facts.ts";
 import { roomProbe, workloadProbe } from "../providers/node-drain/room/probe.ts";
 import { clusterProbe, leasesProbe } from "../providers/openshift/cluster/probe.ts";
+import { sdnProbe } from "../providers/openshift/cluster/sdn.ts";
 import { etcdBinariesScript } from "../providers/openshift/etcd/binaries.ts";
 import { surveyScript } from "../providers/openshift/etcd/member-survey.ts";
 import { setAsideScript } from "../providers/openshift/etcd/shell.ts";
@@ -105,6 +106,7 @@ export const hostScripts = (): Record<string, string> => ({
   surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
   clusterProbe: clusterProbe([sampleHost, "a", "b", "c", "d"]),
+  sdnProbe: sdnProbe(),
   clusterLeftoversScript: clusterLeftoversScript(sampleWords),
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),

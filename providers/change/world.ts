@@ -7,6 +7,7 @@ import type { ReturnFacts } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
+import type { SdnFacts } from "../openshift/cluster/sdn.ts";
 import type { MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { KnownLines } from "../openshift/haproxy/remembered-lines.ts";
@@ -38,6 +39,8 @@ export interface World {
   readonly storage?: StorageFacts | Unknown;
   /** The egress IPs of Nodes and projects; absent when nobody asked, or no host's are needed. */
   readonly egress?: EgressFacts | Unknown;
+  /** The `sdn` pods; absent when nobody asked, or the cluster does not use OpenShift SDN. */
+  readonly sdn?: SdnFacts | Unknown;
   /** What pods ask for and Nodes offer; absent when nobody asked, or nothing moves. */
   readonly room?: RoomFacts | Unknown;
   /** Where server lines stand or stood, as the run has learnt it: for each load balancer. */
@@ -71,6 +74,7 @@ export type ExtraFacts =
   | "budgets"
   | "storage"
   | "egress"
+  | "sdn"
   | "room"
   | "survey"
   | "nodes"

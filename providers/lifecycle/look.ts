@@ -13,6 +13,7 @@ import { type Change, type CollectFacts, type ExtraFacts, type World, memberDown
 import { awaitValues, filterKeys } from "../collections.ts";
 import { collectEgress, collectStorage } from "../dependents/look.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
+import { collectSdn } from "../master-health/look.ts";
 import { lookForReturn } from "../master-return/look.ts";
 import { lookAtBudgets } from "../node-drain/look.ts";
 import { lookAtRoom } from "../node-drain/room/look.ts";
@@ -61,6 +62,7 @@ const extras: Readonly<
   budgets: lookAtBudgets,
   storage: collectStorage,
   egress: collectEgress,
+  sdn: collectSdn,
   room: lookAtRoom,
   survey: surveyMembers,
   ansible: askAnsible,
@@ -100,7 +102,7 @@ interface FactsSource {
 const ofCluster: FactsSource = { of: "cluster" };
 const ofSeveral: FactsSource = { of: "several" };
 /** Extra facts that only the cluster's API tells. */
-const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "room"];
+const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
 function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
   if (changes === "everything" || of === "several") return true;

@@ -9,6 +9,7 @@ import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-retu
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
 import type { ClusterFacts } from "../openshift/cluster/facts.ts";
+import type { SdnFacts } from "../openshift/cluster/sdn.ts";
 import type { MemberAddress, MemberSurvey } from "../openshift/etcd/member-survey.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import type { BalancerProbe } from "../openshift/haproxy/probe.ts";
@@ -71,6 +72,7 @@ export interface ClusterProbes {
   /** @param room without it, the volumes are listed on their own */
   storage(host: RemoteHost, room: RoomFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
+  sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
   capacity(host: RemoteHost): Promise<RoomFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Objects that still refer to the hosts being retired. */

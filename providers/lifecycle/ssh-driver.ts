@@ -13,6 +13,7 @@ import { probeEgress, probeStorage } from "../dependents/look.ts";
 import { surveyThrough } from "../etcd-membership/look.ts";
 import { orLaterSnapshot } from "../etcd-snapshot/look.ts";
 import { orLaterBackup } from "../master-backup/apply.ts";
+import { probeSdnPods } from "../master-health/look.ts";
 import { lookAtCredentials } from "../master-return/look-credentials.ts";
 import { probeKeptTexts } from "../master-return/look.ts";
 import { lookAtNewMachine } from "../master-return/new-machine/look.ts";
@@ -67,6 +68,7 @@ const probes: Probes = {
   budgets: askForBudgets,
   storage: probeStorage,
   egress: probeEgress,
+  sdn: probeSdnPods,
   capacity: askForRoom,
   members: (host, members) => surveyThrough(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,

@@ -30,6 +30,7 @@ import {
   masterFactsOf,
   memberStatusOf,
   nodeFactsOf,
+  sdnFactsOf,
 } from "../model/facts.ts";
 import { type Machine, isStarted, textOf } from "../model/machine.ts";
 import { fileFacts } from "../model/parsed.ts";
@@ -154,6 +155,7 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
     );
   },
   egress: (host) => orUnknown(throughApi(cluster, host, () => egressFactsOf(cluster))),
+  sdn: (host) => orUnknown(throughApi(cluster, host, () => sdnFactsOf(cluster))),
   capacity: (host) => {
     const nodes = cluster.nodes.map((node) => ({
       name: node.name,

@@ -80,6 +80,7 @@ export class Cluster {
   /** The runs that changed something, by their ids, the oldest first. */
   journal: Record<string, JournalEntry> = {};
   usesFlannel = true;
+  usesSdn = false;
   /** Every host name that was ever in use. */
   usedNames: string[] = [];
   /** Makes ids unique. */

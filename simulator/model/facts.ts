@@ -2,6 +2,7 @@
 import type { EgressFacts } from "../../providers/dependents/egress-facts.ts";
 import { mapValues } from "../../providers/collections.ts";
 import type { ClusterFacts, PodFacts } from "../../providers/openshift/cluster/facts.ts";
+import type { SdnFacts } from "../../providers/openshift/cluster/sdn.ts";
 import type { EndpointStatus } from "../../providers/openshift/etcd/answers.ts";
 import type { BalancerFacts } from "../../providers/openshift/haproxy/facts.ts";
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
@@ -22,7 +23,7 @@ import {
   textOf,
 } from "./machine.ts";
 import { fileFacts, parseHaproxy, parseServers } from "./parsed.ts";
-import { etcdManifestFile, haproxyPath } from "./texts.ts";
+import { etcdManifestFile, haproxyPath, shortName } from "./texts.ts";
 import { podsOn } from "./workloads.ts";
 
 const identityFacts = ({ now }: Cluster, { name, id }: Machine): IdentityFacts => ({
@@ -194,4 +195,12 @@ export const egressFactsOf = ({ nodes, projects }: Cluster): EgressFacts => ({
     ...egress,
   })),
   projects: [...projects],
+});
+
+export const sdnFactsOf = (cluster: Cluster): SdnFacts => ({
+  pods: cluster.nodes.map((node) => ({
+    name: `sdn-${shortName(node.name)}`,
+    node: node.name,
+    ready: cluster.isReady(node) && cluster.machineAt(node.address)?.sdnFault !== true,
+  })),
 });

@@ -34,6 +34,8 @@ export interface ClusterShape {
   readonly balancers?: number;
   /** Default: true. */
   readonly flannel?: boolean;
+  /** OpenShift SDN instead of flannel. Default: false. */
+  readonly sdn?: boolean;
 }
 
 const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("etcd-signer") };
@@ -54,7 +56,8 @@ const firstHosts = (count: number, host: (n: number) => texts.NamedHost): texts.
 /** A healthy cluster, a day after `deploy_cluster.yml`. */
 export function installCluster(shape: ClusterShape = {}): Cluster {
   const cluster = new Cluster();
-  cluster.usesFlannel = shape.flannel ?? true;
+  cluster.usesFlannel = shape.flannel ?? shape.sdn !== true;
+  cluster.usesSdn = shape.sdn === true;
   const masters = firstHosts(shape.masters ?? 4, site.master);
   const members = shape.members ?? masters;
   const machineFor = ({ name, address }: texts.NamedHost): Machine =>
@@ -86,13 +89,23 @@ export function listInInventory({ inventory }: Cluster, group: string, line: str
   inventory.text = texts.withInventoryLine(inventory.text, group, line);
 }
 
+function writeMasterConfig(
+  cluster: Cluster,
+  machine: Machine,
+  members: readonly texts.NamedHost[],
+  count: number,
+): void {
+  const network = cluster.usesSdn ? texts.sdnConfig : "";
+  cluster.write(machine, masterPaths.masterConfig, texts.masterConfigFile(machine, members, count) + network);
+}
+
 function installMaster(
   cluster: Cluster,
   machine: Machine,
   masters: readonly texts.NamedHost[],
   members: readonly texts.NamedHost[],
 ): void {
-  cluster.write(machine, masterPaths.masterConfig, texts.masterConfigFile(machine, members, masters.length));
+  writeMasterConfig(cluster, machine, members, masters.length);
   cluster.write(machine, masterPaths.masterEnv, texts.masterEnvFile(masters));
   machine.manifests = { "apiserver.yaml": "enabled", "controller.yaml": "enabled" };
   machine.image = "registry.example.com/ose-control-plane:v3.11.1";
@@ -191,7 +204,7 @@ export function addMaster(cluster: Cluster, host: texts.NamedHost, { id, everywh
   // flannel gets the endpoints that the other masters have
   installNode(cluster, machine, members.slice(0, -1));
   for (const other of others) {
-    cluster.write(other, masterPaths.masterConfig, texts.masterConfigFile(other, members, masters.length));
+    writeMasterConfig(cluster, other, members, masters.length);
     if (everywhere === true) cluster.write(other, masterPaths.masterEnv, texts.masterEnvFile(masters));
     cluster.restart(other, "apiserver.yaml");
   }

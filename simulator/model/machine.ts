@@ -68,6 +68,8 @@ export interface Machine extends MachineFiles {
   /** Whose data is in /var/lib/etcd. */
   etcdData: { readonly member: string; readonly cluster: string; hash: string } | undefined;
   etcdFault?: "crashes" | "unhealthy" | undefined;
+  /** Its `sdn` pod does not start, as when its image cannot be pulled. */
+  sdnFault?: boolean;
   /** The lines of the file of finished operations. */
   finished?: readonly string[];
   /** Ports of programs that have nothing to do with the cluster. */

@@ -48,6 +48,8 @@ kubernetesMasterConfig:
   masterIP: ${host.address}
 `;
 
+export const sdnConfig = "networkConfig:\n  networkPluginName: redhat/openshift-ovs-subnet\n";
+
 export const masterEnvFile = (masters: readonly NamedHost[]): string => `DEBUG_LOGLEVEL=1
 NO_PROXY=.cluster.local,.svc,localhost,${masters.map(({ name }) => name).join()},172.30.0.1
 `;

@@ -3,6 +3,7 @@ import type { Judgement } from "../providers/change/judgement.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { RunLog } from "../providers/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/lifecycle/run-pages.ts";
+import { formatFault } from "../providers/master-health/fault.ts";
 import type { Refusal } from "../providers/text/refusal.ts";
 
 class CapturedLog implements RunLog {
@@ -43,9 +44,9 @@ export class CapturedPages extends RunPages {
   }
 
   override judged(label: string, judgement: Judgement): void {
-    const { refusals, notes, left = [], room = [], dependents = [] } = judgement;
+    const { refusals, notes, left = [], room = [], dependents = [], degraded = [] } = judgement;
     this.refusals.push(...refusals);
-    this.notes.push(...notes, ...left, ...room, ...dependents);
+    this.notes.push(...notes, ...left, ...room, ...dependents, ...degraded.map(formatFault));
     super.judged(label, judgement);
   }
 

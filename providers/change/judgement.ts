@@ -1,4 +1,5 @@
 /** The result of one of Preflight's checks. */
+import type { MasterFault } from "../master-health/fault.ts";
 import type { HostAddresses } from "../openshift/host/facts.ts";
 import { Refusal, Unanswered, unlessRefused } from "../text/refusal.ts";
 import type { Change, World } from "./world.ts";
@@ -18,6 +19,8 @@ export interface Judgement {
   readonly room?: readonly string[];
   /** What depends on the hosts that are being retired, and which checks could not be made; one sentence each. */
   readonly dependents?: readonly string[];
+  /** What is wrong with the remaining masters. */
+  readonly degraded?: readonly MasterFault[];
 }
 
 export type PreflightCheck = (world: World, change: Change, before: HostAddresses | undefined) => Partial<Judgement>;
@@ -31,6 +34,7 @@ export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<J
   left: parts.flatMap(({ left = [] }) => left),
   room: parts.flatMap(({ room = [] }) => room),
   dependents: parts.flatMap(({ dependents = [] }) => dependents),
+  degraded: parts.flatMap(({ degraded = [] }) => degraded),
 });
 
 export const trueUnlessRefused = (ask: () => boolean): boolean => unlessRefused(ask) ?? true;

@@ -1,8 +1,7 @@
 /** Collects the facts about what depends on the hosts that are being retired. */
-import type { LookAccess } from "../change/look-access.ts";
+import { type LookAccess, firstAnsweringMaster } from "../change/look-access.ts";
 import type { Change, CollectFacts, World } from "../change/world.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
-import { firstAnsweringMaster } from "../node-drain/room/look.ts";
 import { leavingAs, returningHosts } from "../openshift/host/change-hosts.ts";
 import { type Unknown, ifKnown, isReachable } from "../openshift/host/facts.ts";
 import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";

@@ -54,8 +54,11 @@ import { ledgerForResource, ledgerWithoutDecision, storedLedger, unseenOperation
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
 
-/** Seconds that Preflight waits for what may pass by itself. */
+/** Seconds that Preflight and the summary wait for what may pass by itself. */
 const secondsToPass = 60;
+
+/** A refresh has no use for these facts. */
+const onlyForPlans: readonly ExtraFacts[] = ["ansible", "sdn"];
 
 export class Lifecycle {
   readonly #kind: ResourceKind;
@@ -131,13 +134,32 @@ export class Lifecycle {
         if (preview === true) {
           const refusal = await this.#pages.showPlan(world, change, before, [...waitingOrder(session.settings).keys()]);
           if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
-        } else if (!this.differs(olds, inputs)) await this.#pages.showEnd(world, change, before);
+        } else if (!this.differs(olds, inputs)) await this.#showEnd(this.#changeOf(ledger, news), olds, inputs);
       }
       const files = shownFiles(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       return refusedCheck(inputs, [error], session.settings.acknowledge);
+    }
+  }
+
+  /** Controllers, endpoints and health checks lag behind an API's restart, so a new fault gets some time to pass. */
+  async #showEnd(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
+    if (!this.#pages.hasEnd) return;
+    const session = this.#session();
+    const { clock } = session.driver;
+    const end = clock.now() + secondsToPass * 1000;
+    for (;;) {
+      const { world, change } = await session.look(wanted, undefined, ["sdn"]);
+      const [fault] = this.#pages.newFaults(world, change);
+      if (fault === undefined || clock.now() >= end) {
+        const known = withoutForeignMachines(world, change, session.learnt.known);
+        return this.#pages.showEnd(known, change, this.#hostsBefore(olds, news));
+      }
+      this.#now(news, `waiting up to ${secondsToPass} s: ${fault.problem}`);
+      await clock.sleep(3);
+      session.forget();
     }
   }
 
@@ -335,7 +357,7 @@ export class Lifecycle {
       session.record.ended(kind.type);
       if (this.#isLast) {
         for (const { step, record: result } of progress.records) this.#pages.reported(step, result);
-        await this.#pages.showEnd(after.world, after.change, this.#hostsBefore(olds, news));
+        await this.#showEnd(wanted, olds, news);
       }
       const at = new Date(session.driver.clock.now()).toISOString();
       for (const retirement of Object.values(record)) retirement.at ||= at;
@@ -388,7 +410,7 @@ export class Lifecycle {
       const session = this.#session();
       // who left is remembered, and nothing is planned for it
       const wanted = this.#changeOf(withNothingOpen(storedLedger(kind, props)), props);
-      const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => extra !== "ansible") : [];
+      const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
       const { world, change } = await session.look(wanted, undefined, asks);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const { superseded, lost } = await keptFilesOf(kind, props, session.driver.probes);

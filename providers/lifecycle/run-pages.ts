@@ -7,6 +7,8 @@ import { stepLabel } from "../change/show.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import type { ClusterProof } from "../cluster-proof/plan.ts";
+import { type MasterFault, formatFault } from "../master-health/fault.ts";
+import { findMasterFaults } from "../master-health/health.ts";
 import {
   leavingMembers,
   rejoiningMasters,
@@ -56,6 +58,8 @@ export class RunPages {
   readonly #notes = new Set<string>();
   readonly #left = new Set<string>();
   #room: readonly string[] = [];
+  /** The faults that Preflight found before the first step. */
+  #degraded: readonly MasterFault[] = [];
   readonly #done: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: RetirementRecord[] = [];
@@ -70,7 +74,12 @@ export class RunPages {
     this.#archive = archive;
   }
 
-  judged(label: string, { notes, routine = [], left = [], room = [], dependents = [] }: Judgement): void {
+  judged(
+    label: string,
+    { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: Judgement,
+  ): void {
+    for (const fault of degraded) this.detail(label, `degraded: ${formatFault(fault)}`);
+    if (degraded.length > 0) this.#degraded = degraded;
     for (const line of dependents) this.detail(label, `dependent: ${line}`);
     if (room.length > 0) this.#room = room;
     for (const note of notes) {
@@ -145,6 +154,7 @@ export class RunPages {
       notes: [...leftUndone({ change, before, parts }), ...this.#notes],
       left: [...this.#left],
       room: this.#room,
+      degraded: this.#degraded.map(formatFault),
       secondsOf: await usualSeconds(this.#archive),
     };
     const planFile = process.env[planVariable];
@@ -194,9 +204,19 @@ export class RunPages {
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterProof).troubles);
   }
 
-  /** Called after the last resource of an update; shows nothing if no step was done. */
+  get hasEnd(): boolean {
+    return this.log.hasEngine && this.#done.length > 0;
+  }
+
+  /** The masters' faults that were not there before the first step. */
+  newFaults(world: World, change: Change): MasterFault[] {
+    return findMasterFaults(world, afterReturn(change)).filter(
+      (fault) => !this.#degraded.some(({ master, part }) => master === fault.master && part === fault.part),
+    );
+  }
+
+  /** Called after the last resource of an update, if it `hasEnd`. */
   async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
-    if (!this.log.hasEngine || this.#done.length === 0) return;
     const page = endPage({
       retired: retiringHosts(change).filter(
         (name) => before !== undefined && leavingNow(change, before).includes(name),
@@ -210,6 +230,7 @@ export class RunPages {
       steps: this.#done.length,
       seconds: (Date.now() - this.#since) / 1000,
       standing: standingNow(world, afterReturn(change)),
+      degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
       backups: this.#done.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
       troubles: this.#troubles,
       reports: this.#reports,

@@ -1,7 +1,6 @@
 /** Collects the facts about the masters' health that the usual probes lack. */
-import type { LookAccess } from "../change/look-access.ts";
+import { type LookAccess, firstAnsweringMaster } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
-import { firstAnsweringMaster } from "../node-drain/room/look.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe, usesOpenShiftSdn } from "../openshift/cluster/sdn.ts";
 import { type Unknown, ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";

@@ -2,6 +2,7 @@
 import { observedMembers, stayingEtcd } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
+import { cordonedMasters, findMasterFaults } from "../master-health/health.ts";
 import { type ObservedMember, quorumState as etcdStanding } from "../openshift/etcd/quorum.ts";
 import {
   adoptedMasters,
@@ -16,7 +17,7 @@ import {
 import { ifReachable } from "../openshift/host/facts.ts";
 import { withRole } from "../openshift/host/roles.ts";
 import { unlessRefused } from "../text/refusal.ts";
-import { countedNoun } from "./layout.ts";
+import { countedNoun, shortNames } from "./layout.ts";
 
 /** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
 export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
@@ -62,9 +63,12 @@ const mayFail = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(
 export function standingNow(world: World, change: Change): string {
   const etcd = etcdNow(world, change);
   const masters = stayingMasters(change);
-  const ready = masters.filter((name) => ifReachable(world.hosts[name])?.readiness.ready);
+  const degraded = new Set(findMasterFaults(world, change).map(({ master }) => master)).size;
+  const cordoned = cordonedMasters(world, change);
+  const unschedulable = cordoned.length === masters.length ? "all" : shortNames(cordoned, masters).join(", ");
+  const cordons = cordoned.length === 0 ? "" : ` (${unschedulable} cordoned)`;
   const nodes = ifReachable(world.cluster)?.nodes ?? [];
-  const parts = [`${ready.length} of ${countedNoun(masters.length, "master")} ready`];
+  const parts = [`${masters.length - degraded} of ${countedNoun(masters.length, "master")} ready${cordons}`];
   if (etcd !== undefined) parts.push(`etcd ${healthyOf(etcd)} healthy`);
   if (nodes.length > 0)
     parts.push(`${nodes.filter((node) => node.ready).length} of ${countedNoun(nodes.length, "node")} ready`);

@@ -120,7 +120,7 @@ export function planDocument(plan: Plan, made: Date): PlanDocument {
       })),
     })),
     accepted: [...accepted],
-    leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...plan.left]),
+    leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...(plan.degraded ?? []), ...plan.left]),
     toKnow: safe([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
   };
 }

@@ -2,6 +2,7 @@
 import { sumOf } from "../collections.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
 import { formatDuration } from "../text/duration.ts";
+import { ownCommand } from "../text/own-command.ts";
 import { countedNoun, firstItems, labelledItems } from "./layout.ts";
 
 export interface RunEnd {
@@ -20,6 +21,8 @@ export interface RunEnd {
   readonly seconds: number;
   /** How masters, etcd and load balancers stand now. */
   readonly standing: string;
+  /** What is wrong with the masters, each with its fix. */
+  readonly degraded?: readonly string[];
   /** What works worse in the cluster than before the run. */
   readonly troubles: readonly string[];
   /** Folder of the copies, where this run has taken some. */
@@ -54,6 +57,7 @@ export function endPage(end: RunEnd): string {
   return [
     `${who}: ${countedNoun(steps, "step")} in ${formatDuration(seconds)}`,
     `  ${standing}`,
+    ...degradedLines(end.degraded ?? []),
     ...labelledItems("not well", troubles),
     ...labelledItems("never", never),
     ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, `\`${reportCommand}\``)),
@@ -65,6 +69,9 @@ export function endPage(end: RunEnd): string {
     ]),
   ].join("\n");
 }
+
+export const degradedLines = (faults: readonly string[]): string[] =>
+  labelledItems("degraded", firstItems(faults, mostShown, `\`${ownCommand("doctor")}\` lists all`));
 
 const inState = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];

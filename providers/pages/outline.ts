@@ -58,6 +58,8 @@ export interface Plan {
   readonly left: readonly string[];
   /** @see Judgement.room */
   readonly room?: readonly string[];
+  /** What is wrong with the remaining masters, each with its fix. */
+  readonly degraded?: readonly string[];
   /** How long a step may take. */
   readonly secondsOf: (step: Step) => number;
 }

@@ -1,6 +1,7 @@
 /** The whole change on one screen: what a preview shows last, right above the engine's question. */
 import { hasOperation } from "../openshift/host/change-hosts.ts";
 import { formatDuration } from "../text/duration.ts";
+import { degradedLines } from "./end-page.ts";
 import { pageColumns, firstItems, firstLines, labelledItems, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, neverAgain, outlineOf } from "./outline.ts";
 
@@ -14,10 +15,11 @@ const hanging = (text: string): string[] =>
 /** At most 40 lines of 80 columns. @param footer the page's last line */
 export function planPage(plan: Plan, footer?: string): string {
   const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
-  const { notes, left } = plan;
+  const { notes, left, degraded = [] } = plan;
   if (parts.length === 0)
     return [
       `${title}: ${standing}.`,
+      ...degradedLines(degraded),
       ...labelledItems("left to you", left.slice(0, 4), 4),
       ...labelledItems("to know", notes.slice(0, 4), 4),
     ].join("\n");
@@ -38,6 +40,7 @@ export function planPage(plan: Plan, footer?: string): string {
   ];
   const vital = [
     ...labelledItems("never", neverAgain(plan)),
+    ...degradedLines(degraded),
     ...labelledItems("dependents", firstItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
     ...labelledItems("room", plan.room ?? [], 4),
   ];

@@ -13,6 +13,7 @@ import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
+import { checkCordonedMasters, checkDegradedMasters, checkRemainingControllers } from "./degraded-masters.ts";
 import { checkDependents, checkReturningEgress } from "./dependents.ts";
 import { checkDrains, checkNodeServices } from "./drain.ts";
 import { checkJoins, checkMembersDown } from "./etcd/joins-and-members-down.ts";
@@ -26,13 +27,7 @@ import { checkReturns } from "./list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "./list-of-masters/undeclared-masters.ts";
 import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "./load-balancers.ts";
 import { checkLeavingNodes, checkPoolsOfNodes, checkRoutersElsewhere } from "./nodes/checks.ts";
-import {
-  checkControllersLease,
-  checkCordonedMasters,
-  checkDisabledControllers,
-  checkGoneHosts,
-  checkWaitingRestarts,
-} from "./notes.ts";
+import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "./notes.ts";
 import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "./other-files.ts";
 import { checkChangedHosts, checkEarlyAcceptance } from "./reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "./reaching-the-hosts/clocks.ts";
@@ -119,7 +114,8 @@ export function judgeChange(
     checkUnmarkedNotes,
     checkLeftovers,
     checkControllersLease,
-    checkDisabledControllers,
+    checkRemainingControllers,
+    checkDegradedMasters,
     checkCordonedMasters,
     checkGoneHosts,
     checkWaitingRestarts,

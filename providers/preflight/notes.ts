@@ -1,4 +1,4 @@
-/** Checks that refuse nothing: notes on hosts that are gone, controllers, cordons and postponed restarts. */
+/** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease and postponed restarts. */
 import type { AuthorityName } from "../archive/archived-authority.ts";
 import { authorityDetails, custodyOf } from "../certificate-authority/keeper.ts";
 import type { PreflightCheck } from "../change/judgement.ts";
@@ -12,16 +12,11 @@ import {
   removedMembers,
   retiredMasters,
   retiringHosts,
-  stayingMasters,
-  staysAs,
 } from "../openshift/host/change-hosts.ts";
-import { ifReachable, isReachable } from "../openshift/host/facts.ts";
-import { nodeNameOf } from "../openshift/host/identity.ts";
+import { isReachable } from "../openshift/host/facts.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
-import { isManifestDisabled } from "../openshift/master/facts.ts";
 import { hostsInBrief } from "../pages/outline.ts";
-import { controllersPod } from "../static-pods/plan.ts";
-import { escapeControls, sh } from "../text/quote.ts";
+import { escapeControls } from "../text/quote.ts";
 import { unlessRefused } from "../text/refusal.ts";
 
 /** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
@@ -104,28 +99,5 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
     left: [
       `start no etcd on ${hostsInBrief(gone, change)}: ${apis} would ask it until restarted, which openshift-masters:restart: now does`,
     ],
-  };
-};
-
-/** An administrator may have disabled them, or a retirement whose state is lost. Only a person can tell which. */
-export const checkDisabledControllers: PreflightCheck = (world, change) => ({
-  left: stayingMasters(change).flatMap((name) => {
-    const facts = world.hosts[name];
-    const { manifest } = controllersPod;
-    if (!isReachable(facts) || !isManifestDisabled(facts, manifest)) return [];
-    return `the controllers of ${name} are disabled: to start them, move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
-  }),
-});
-
-/** The same for a cordon. Clusters whose masters are all unschedulable are set up that way. */
-export const checkCordonedMasters: PreflightCheck = ({ cluster }, change) => {
-  const masters = (ifReachable(cluster)?.nodes ?? []).filter(({ name }) => staysAs(name, change, "master"));
-  const cordoned = masters.filter(({ unschedulable }) => unschedulable);
-  if (cordoned.length === masters.length) return {};
-  return {
-    left: cordoned.map(
-      ({ name }) =>
-        `${name} is cordoned: to schedule pods on it, run \`${sh`oc adm uncordon ${nodeNameOf(name, change)}`}\``,
-    ),
   };
 };

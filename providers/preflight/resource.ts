@@ -34,7 +34,7 @@ export const preflight = {
   list: "masters",
   retiresNodes: "until done",
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
-  asks: ["budgets", "room", "storage", "egress", "leftovers", "survey", "ansible", "git", "forReturn"],
+  asks: ["budgets", "room", "storage", "egress", "sdn", "leftovers", "survey", "ansible", "git", "forReturn"],
   plan: () => [],
   decide: async (session, olds, stored, removals) => {
     const isFirstRun = !("masters" in olds);

@@ -23,7 +23,7 @@ export const retirementReport = {
   outputs: ["report"],
   list: "masters",
   retiresNodes: "until done",
-  asks: ["leftovers"],
+  asks: ["leftovers", "sdn"],
   plan: (world, change) => [...planProof(world, change), ...planReport(world, change), ...planEnd(change)],
   brief: (steps, _world, change) => {
     const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));

@@ -100,6 +100,7 @@ const codesBySection = {
     "master-config-missing",
     "etcd-conf-missing",
   ],
+  "Degraded masters": ["no-controllers"],
   "Who still asks a leaving master": ["oc-asks-leaving", "controllers-ask-leaving", "kubelet-asks-leaving"],
   "Load balancers": [
     "balancer-unreachable",

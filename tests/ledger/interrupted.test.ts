@@ -149,7 +149,7 @@ it("with an old state, the plan reports the cordon of a killed retirement, unles
   assert.equal(stack.cluster.node(m3).unschedulable, true);
 
   for (const node of stack.cluster.nodes) node.unschedulable = true;
-  assert.doesNotMatch((await stack.mustUp()).plan, /cordoned/);
+  assert.doesNotMatch((await stack.mustUp()).plan, /uncordon/);
 });
 
 it("a master that was retired while it was dead returns with `etcd: false` in one run", async () => {

@@ -1,10 +1,9 @@
 /** Asks a master that stays what pods want and Nodes offer. */
-import type { LookAccess } from "../../change/look-access.ts";
+import { type LookAccess, firstAnsweringMaster } from "../../change/look-access.ts";
 import { isLeavingNode } from "../../change/nodes.ts";
 import type { Change, World } from "../../change/world.ts";
 import type { ClusterNode } from "../../openshift/cluster/facts.ts";
-import { stayingAs } from "../../openshift/host/change-hosts.ts";
-import { ifReachable, isReachable, type Unknown } from "../../openshift/host/facts.ts";
+import { ifReachable, type Unknown } from "../../openshift/host/facts.ts";
 import { askOrUnknown, type RemoteHost } from "../../remote/host/host.ts";
 import { isEvictable } from "../drain-rehearsal.ts";
 import { roomFacts, type RoomFacts } from "./facts.ts";
@@ -22,12 +21,6 @@ export const askForRoom = (host: RemoteHost): Promise<RoomFacts | Unknown> =>
 
 export const askForWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<RoomFacts | Unknown> =>
   askForRows(host, workloadProbe(namespaces), allPodsSeconds + 30);
-
-/** The first remaining master that answers; the cluster is queried through it. */
-export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
-  const through = Object.entries(stayingAs(change, "master")).find(([name]) => isReachable(world.hosts[name]));
-  return through && session.host(...through);
-}
 
 /** Reads `world.room`, if a node that leaves has its Node, or a leaving master has a pod that moves. */
 export async function lookAtRoom(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {

@@ -126,6 +126,12 @@ export const hasEtcdService = ({ etcdService }: MasterFacts): boolean =>
 export const runsEtcd = (facts: MasterFacts): boolean =>
   hasEtcdService(facts) || facts.pods.includes("etcd.yaml") || facts.listeners.some(({ port }) => port === 2379);
 
+/** Controllers listen whether they lead or not. A host without `ss` lists no ports, so its manifest has to do. */
+export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
+  const listsPorts = listeners.length > 0 || !readiness.ready;
+  return pods.includes("controller.yaml") && (!listsPorts || listeners.some(({ port }) => port === 8444));
+}
+
 /** The manifest is in `disabled/`, and not in the kubelet's directory too. */
 export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
   disabledPods.includes(manifest) && !pods.includes(manifest);

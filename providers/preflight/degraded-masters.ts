@@ -1,0 +1,47 @@
+/** Reports masters that are degraded or cordoned, and refuses a change that needs controllers when none would run. */
+import type { PreflightCheck } from "../change/judgement.ts";
+import { type MasterFault, formatFault } from "../master-health/fault.ts";
+import { cordonedMasters, findMasterFaults } from "../master-health/health.ts";
+import {
+  adoptedMasters,
+  hasOperation,
+  leavingMasters,
+  rejoiningMasters,
+  stayingMasters,
+} from "../openshift/host/change-hosts.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
+import { sh } from "../text/quote.ts";
+import { Refusal } from "../text/refusal.ts";
+
+export const checkDegradedMasters: PreflightCheck = (world, change) => {
+  const isFixedByChange = ({ master, part }: MasterFault): boolean =>
+    (part === "member" && rejoiningMasters(change).includes(master)) ||
+    (part === "pool" && adoptedMasters(change).includes(master));
+  return { degraded: findMasterFaults(world, change).filter((fault) => !isFixedByChange(fault)) };
+};
+
+/** Without controllers, evicted pods are not replaced. Repairs of etcd and returns are never held up by this. */
+export const checkRemainingControllers: PreflightCheck = (world, change) => {
+  if (leavingMasters(change).length === 0 && !hasOperation(change, "nodeRemoval")) return {};
+  const masters = stayingMasters(change);
+  const faults = findMasterFaults(world, change).filter(({ part }) => part === "controllers");
+  if (masters.length === 0 || faults.length < masters.length) return {};
+  const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
+  const refusals = [new Refusal("no-controllers", text)];
+  // controllers exit when their API restarts, and the kubelet starts them again
+  const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes("controller.yaml"));
+  return mayStart ? { passing: refusals } : { refusals };
+};
+
+/** A cluster whose masters are all unschedulable is set up that way, and needs no advice. */
+export const checkCordonedMasters: PreflightCheck = (world, change) => {
+  const cordoned = cordonedMasters(world, change);
+  if (cordoned.length === stayingMasters(change).length) return {};
+  return {
+    left: cordoned.map(
+      (name) =>
+        `${name} is cordoned: to schedule pods on it, run \`${sh`oc adm uncordon ${nodeNameOf(name, change)}`}\``,
+    ),
+  };
+};

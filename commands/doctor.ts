@@ -1,10 +1,14 @@
-/** `doctor`: could a master be retired tonight? Looks, and touches nothing. */
+/** `doctor`: are the masters healthy and alike, and could one be retired tonight? It changes nothing. */
 import { parseArgs } from "node:util";
 import { lastCompleteBackups } from "../providers/archive/remote/stored-sets.ts";
 import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
+import { collectCertificateReport } from "../providers/certificate-expiry/look.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
+import { collectProfiles } from "../providers/master-comparison/look.ts";
+import { addressesOf } from "../providers/openshift/host/roles.ts";
+import { standingNow } from "../providers/pages/cluster-standing.ts";
 import { preflight } from "../providers/preflight/resource.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { withProgress } from "../tools/say.ts";
@@ -22,7 +26,15 @@ import {
   withUsage,
 } from "./command-line.ts";
 import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
-import { type Diagnosis, answerFor, diagnosisOf, hostStates, retirementOf } from "./documents/diagnosis.ts";
+import {
+  type Diagnosis,
+  type RetirementAnswer,
+  answerFor,
+  hostStates,
+  noChangeOf,
+  retirementOf,
+} from "./documents/diagnosis.ts";
+import { driftAndCertificates } from "./documents/findings.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
 interface DoctorOptions extends StackOptions {
@@ -39,33 +51,43 @@ export const doctorOptions = (words: readonly string[]): DoctorOptions =>
 export async function doctorCommand(words: readonly string[]): Promise<number> {
   const options = doctorOptions(words);
   requireWritable(options.output);
-  const diagnosis = await diagnose(options);
+  const session = new Session(await openStack(options), sshDriver);
+  const diagnosis = await diagnose(session, options.quiet).finally(() => session.close());
   printOrWrite(documentIn(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
   if (diagnosis.masters.every(({ answer }) => answer !== "no")) return 0;
   return endWithManualLine(options.form, "change-refused");
 }
 
-async function diagnose(options: DoctorOptions): Promise<Diagnosis> {
-  const settings = await openStack(options);
-  const session = new Session(settings, sshDriver);
-  try {
-    const secondsOf = await usualSeconds(session.archive);
-    const looks = await Promise.all(
-      Object.keys(settings.masters).map(async (name) => {
-        const retirement = retirementOf(name, settings);
-        const collect = () => session.look(retirement, undefined, preflight.asks);
-        const look = await (options.quiet ? collect() : withProgress(`looking whether ${name} could go`, collect));
-        return { ...look, answer: answerFor(name, look.world, look.change, secondsOf) };
-      }),
-    );
-    const [first] = looks;
-    if (first === undefined) throw new Refusal("settings", "no master is declared");
-    const { world, change } = first;
-    const answers = looks.map(({ answer }) => answer);
-    const backups = await lastCompleteBackups(session.archive, Object.keys(settings.masters), Date.now());
-    const hosts = hostStates(world, change, backups);
-    return { ...diagnosisOf(world, change, hosts, answers, new Date()), drills: await lastDrillsIn(session.archive) };
-  } finally {
-    await session.close();
-  }
+export async function diagnose(session: Session, isQuiet: boolean): Promise<Diagnosis> {
+  const { settings } = session;
+  if (Object.keys(settings.masters).length === 0) throw new Refusal("settings", "no master is declared");
+  const secondsOf = await usualSeconds(session.archive);
+  const judge = async (name: string): Promise<RetirementAnswer> => {
+    const collect = () => session.look(retirementOf(name, settings), undefined, preflight.asks);
+    const { world, change } = await (isQuiet ? collect() : withProgress(`looking whether ${name} could go`, collect));
+    return answerFor(name, world, change, secondsOf);
+  };
+  const inspect = async () => {
+    const { world, change } = await session.look(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
+    const [profiles, certificates] = await Promise.all([
+      collectProfiles(session, world, addressesOf(settings.masters)),
+      collectCertificateReport(session, world),
+    ]);
+    return { world, change, profiles, certificates };
+  };
+  const [masters, { world, change, profiles, certificates }] = await Promise.all([
+    Promise.all(Object.keys(settings.masters).map(judge)),
+    inspect(),
+  ]);
+  const made = new Date(session.driver.clock.now());
+  const backups = await lastCompleteBackups(session.archive, Object.keys(settings.masters), made.getTime());
+  return {
+    format: 1,
+    made: made.toISOString(),
+    standing: standingNow(world, change),
+    hosts: hostStates(world, change, backups),
+    masters,
+    ...driftAndCertificates(profiles, certificates, made),
+    drills: await lastDrillsIn(session.archive),
+  };
 }

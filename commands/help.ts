@@ -113,7 +113,10 @@ Node's, else the one nearest to the masters.`,
   doctor: {
     what: "could a master be retired now? looks, and touches nothing",
     usage: `[--html | --json] [--output <file>]\n    ${whichStack}`,
-    details: `Exit status: 0 when every master could be retired, at most with a risk to
+    details: `It also lists degraded masters, differences between the masters, certificates
+that expire within 90 days and pending certificate requests (docs/health.md).
+
+Exit status: 0 when every master could be retired, at most with a risk to
 accept; 1 when something has to be mended first, or nothing could be asked.`,
     example: "--html --output doctor.html",
     manual: { page: "docs/approval.md" },

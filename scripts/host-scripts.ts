@@ -22,11 +22,17 @@ import { objectsProbe } from "../providers/backup-drill/objects.ts";
 import { programCopyScript, programProbe } from "../providers/backup-drill/programs.ts";
 import { opennessProbe, sandboxScript } from "../providers/backup-drill/sandbox-script.ts";
 import { packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "../providers/certificate-authority/script.ts";
+import {
+  hostCertificatesProbe,
+  pendingRequestsProbe,
+  secretCertificatesProbe,
+} from "../providers/certificate-expiry/facts.ts";
 import { keptProbe } from "../providers/change/undeclared-facts.ts";
 import { proofProbe } from "../providers/cluster-proof/facts.ts";
 import { rehearsalScript } from "../providers/etcd-snapshot/rehearsal-script.ts";
 import { snapshotScript, v2BackupScript } from "../providers/etcd-snapshot/snapshot-script.ts";
 import { restartAloneScript } from "../providers/flannel-network/restart-script.ts";
+import { profileProbe } from "../providers/master-comparison/profile.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
 import { keptTextsProbe } from "../providers/master-return/look.ts";
 import { knockScript } from "../providers/master-return/new-machine/apply.ts";
@@ -107,6 +113,14 @@ export const hostScripts = (): Record<string, string> => ({
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
   clusterProbe: clusterProbe([sampleHost, "a", "b", "c", "d"]),
   sdnProbe: sdnProbe(),
+  profileProbe: profileProbe({
+    certificates: ["/a.crt"],
+    secrets: ["/a.key"],
+    images: ["registry.example.com/pod:v3.11"],
+  }),
+  hostCertificatesProbe: hostCertificatesProbe(["/a.crt"]),
+  secretCertificatesProbe: secretCertificatesProbe(),
+  pendingRequestsProbe: pendingRequestsProbe(),
   clusterLeftoversScript: clusterLeftoversScript(sampleWords),
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),

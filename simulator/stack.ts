@@ -1,6 +1,9 @@
 /** A Pulumi stack on a simulated cluster. A story edits its configuration, changes the cluster, and runs `up`. */
+import { diagnose } from "../commands/doctor.ts";
+import type { Diagnosis } from "../commands/documents/diagnosis.ts";
 import type { Step } from "../providers/change/step.ts";
 import type { Probes } from "../providers/lifecycle/probes.ts";
+import { Session } from "../providers/lifecycle/session.ts";
 import { type Settings, checkSettings } from "../providers/settings.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { type HostEntry, type HostList, type StackConfig, configFor, hostLists, linesOf, listsFor } from "./config.ts";
@@ -147,6 +150,13 @@ export class Stack {
     if (settings instanceof Refusal) return refusedRun(settings);
     const driver = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
     return runPass(this.state, settings, driver, { isPreview: true, targets: ["Preflight"], isKilled: () => false });
+  }
+
+  doctor(probes?: UpOptions["probes"]): Promise<Diagnosis> {
+    const simulated = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
+    const driver = { ...simulated, probes: { ...simulated.probes, ...probes?.(simulated.probes) } };
+    const session = new Session(checkSettings({ ...this.config }), driver);
+    return diagnose(session, true).finally(() => session.close());
   }
 
   #settings(): Settings | Refusal {

@@ -1,6 +1,7 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
 import { isInFuture } from "../../providers/archive/sets.ts";
 import type { DrillSummary } from "../../providers/backup-drill/report.ts";
+import { formatFault } from "../../providers/master-health/fault.ts";
 import {
   countedNoun,
   dashedItems,
@@ -14,6 +15,7 @@ import { formatDuration } from "../../providers/text/duration.ts";
 import { ownCommand } from "../../providers/text/own-command.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
+import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 const head = ["", "retire it?", "API", "etcd", "pools", "certificates", "backup"] as const;
@@ -113,11 +115,13 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
       `To accept the risks of retiring ${names}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml`,
   );
   return [
+    { title: "Degraded masters", lines: diagnosis.hosts.flatMap(({ faults }) => faults.map(formatFault)) },
     ...byMasters(
       masters,
       (answer) => answer.against,
       (names) => `Against retiring ${names}`,
     ),
+    ...findingSections(diagnosis, diagnosis.made),
     { title: "What depends on the masters", lines: dependentLines(masters) },
     { title: "A backup was last booted", lines: drillLines(diagnosis) },
     { title: "To know", lines: masters.length > 1 ? notes : [] },

@@ -8,16 +8,18 @@ import { filterKeys } from "../../providers/collections.ts";
 import { changeOf, withRetirements } from "../../providers/ledger/change.ts";
 import { emptyLedger } from "../../providers/ledger/ledger.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
+import { formatFault, healthParts } from "../../providers/master-health/fault.ts";
+import { cordonedMasters, findMasterFaults } from "../../providers/master-health/health.ts";
 import { identityAtBalancer, isServerUp, switchableLines } from "../../providers/openshift/haproxy/switch.ts";
-import { withStaying } from "../../providers/openshift/host/change-edits.ts";
-import { allWithRole, hostNamesOf, leavingHosts, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
+import { allWithRole, hostNamesOf } from "../../providers/openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../../providers/openshift/host/facts.ts";
 import { addressesOf } from "../../providers/openshift/host/roles.ts";
-import { etcdNow, standingNow } from "../../providers/pages/cluster-standing.ts";
+import { etcdNow } from "../../providers/pages/cluster-standing.ts";
 import { outlineOf } from "../../providers/pages/outline.ts";
 import { judgeChange } from "../../providers/preflight/judge.ts";
 import type { Settings } from "../../providers/settings.ts";
 import { acknowledgeLine, missingRisks, refusalTexts, unlessRefused } from "../../providers/text/refusal.ts";
+import { findingsSchema } from "./findings.ts";
 
 const textSchema = z.string();
 const textsSchema = z.array(textSchema);
@@ -31,6 +33,9 @@ const hostSchema = z.object({
   pools: z.record(textSchema, z.enum(["up", "not up", "not there", "unknown"])).describe("By load balancer"),
   certificateEnds: textSchema.optional().describe("ISO 8601: the first that does, of those that etcd and the API need"),
   backup: textSchema.optional().describe("ISO 8601: the newest complete set on this machine that contains it"),
+  healthy: z.boolean().describe("It has no faults"),
+  faults: z.array(z.object({ part: z.enum(healthParts), problem: textSchema, fix: textSchema })),
+  cordoned: z.boolean().describe("Its Node is unschedulable, which is not a fault"),
 });
 const answerSchema = z.object({
   name: textSchema,
@@ -52,6 +57,7 @@ export const diagnosisSchema = z
     standing: textSchema,
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),
+    ...findingsSchema.shape,
     drills: lastDrillsSchema.optional().describe("When a backup was last booted"),
   })
   .describe("What `openshift-masters doctor` found");
@@ -59,6 +65,9 @@ export const diagnosisSchema = z
 export type Diagnosis = z.infer<typeof diagnosisSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
+
+/** The change that leaves the configuration as it is. */
+export const noChangeOf = (settings: Settings): Change => changeOf(emptyLedger, changeBasis(settings));
 
 /** The change that retires one master of the configuration. */
 export function retirementOf(name: string, settings: Settings): Change {
@@ -89,7 +98,7 @@ export function answerFor(
   };
   const again = risks.length === 0 ? judged : judgeChange(world, accepted, before);
   const faults = [...again.refusals, ...again.passing];
-  const { notes, routine = [], left = [], dependents } = again;
+  const { notes, routine = [], left = [], degraded = [], dependents } = again;
   const seconds =
     faults.length > 0 ? undefined : unlessRefused(() => retirementSeconds(world, accepted, before, secondsOf));
   return {
@@ -100,7 +109,7 @@ export function answerFor(
     ...(faults.length > 0 || risks.length === 0 ? {} : { accept: acknowledgeLine(acknowledge, risks) }),
     ...(seconds === undefined ? {} : { seconds: Math.round(seconds) }),
     ...(dependents && world.storage && { dependents: [...dependents] }),
-    leftToYou: [...left],
+    leftToYou: [...degraded.map(formatFault), ...left],
     toKnow: notes.filter((note) => !routine.includes(note)),
   };
 }
@@ -122,10 +131,12 @@ function retirementSeconds(
 /** @param backups the newest complete sets on this machine: host → milliseconds since the epoch */
 export function hostStates(world: World, change: Change, backups: Readonly<Record<string, number>>): HostState[] {
   const members = etcdNow(world, change) ?? [];
+  const [allFaults, cordoned] = [findMasterFaults(world, change), cordonedMasters(world, change)];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
     const { node, others = [] } = hostNamesOf(change)[name] ?? {};
     const member = members.find((candidate) => candidate.name === name);
+    const faults = allFaults.flatMap(({ master, ...fault }) => (master === name ? fault : []));
     const common = {
       name,
       address,
@@ -134,6 +145,9 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
         Object.keys(world.balancers).map((balancer) => [balancer, poolState(balancer, name, world, change)]),
       ),
       ...(backups[name] === undefined ? {} : { backup: new Date(backups[name]).toISOString() }),
+      healthy: faults.length === 0,
+      faults,
+      cordoned: cordoned.includes(name),
     };
     if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not looked at", etcd: "unknown" };
     const ends = facts.certificates.flatMap((certificate) => certificate.ends ?? []);
@@ -155,17 +169,3 @@ function poolState(balancer: string, name: string, world: World, change: Change)
   if (lines.length === 0) return "not there";
   return lines.every((line) => isServerUp(rows, line)) ? "up" : "not up";
 }
-
-export const diagnosisOf = (
-  world: World,
-  change: Change,
-  hosts: readonly HostState[],
-  masters: readonly RetirementAnswer[],
-  made: Date,
-): Diagnosis => ({
-  format: 1,
-  made: made.toISOString(),
-  standing: standingNow(world, withStaying(change, { ...stayingHosts(change), ...leavingHosts(change) })),
-  hosts: masters.flatMap(({ name }) => hosts.find((host) => host.name === name) ?? []),
-  masters: [...masters],
-});

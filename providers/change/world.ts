@@ -3,6 +3,7 @@ import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { EgressFacts } from "../dependents/egress-facts.ts";
 import type { StorageFacts } from "../dependents/storage-facts.ts";
 import type { Identity } from "../ledger/ledger.ts";
+import type { MasterProfile } from "../master-comparison/profile.ts";
 import type { ReturnFacts } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
@@ -55,6 +56,8 @@ export interface World {
   readonly undeclared?: UndeclaredFacts;
   /** What masters that come back need; absent when nobody asked, or none does. */
   readonly forReturn?: ReturnFacts;
+  /** What the masters are compared by; absent when nobody asked, or no master is to return. */
+  readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   /** Facts about the machine that runs pulumi. */
   readonly local: LocalFacts;
 }
@@ -83,7 +86,8 @@ export type ExtraFacts =
   | "ansible"
   | "git"
   | "undeclared"
-  | "forReturn";
+  | "forReturn"
+  | "profiles";
 
 /** Collects other extra facts of the same moment, or takes them from the cache. */
 export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;

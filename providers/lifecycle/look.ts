@@ -13,6 +13,7 @@ import { type Change, type CollectFacts, type ExtraFacts, type World, memberDown
 import { awaitValues, filterKeys } from "../collections.ts";
 import { collectEgress, collectStorage } from "../dependents/look.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
+import { collectReturnProfiles } from "../master-comparison/look.ts";
 import { collectSdn } from "../master-health/look.ts";
 import { lookForReturn } from "../master-return/look.ts";
 import { lookAtBudgets } from "../node-drain/look.ts";
@@ -69,6 +70,7 @@ const extras: Readonly<
   git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
   undeclared: lookAtUndeclared,
   forReturn: lookForReturn,
+  profiles: collectReturnProfiles,
   holderArchives: lookAtHolderArchives,
   // they are part of every look in which they matter; whoever asks for them wants to know how they are now
   nodes: () => Promise.resolve({}),

@@ -151,6 +151,8 @@ export class Lifecycle {
     const { clock } = session.driver;
     const end = clock.now() + secondsToPass * 1000;
     for (;;) {
+      // a step on one master may have stopped the controllers of another
+      session.forget();
       const { world, change } = await session.look(wanted, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
       if (fault === undefined || clock.now() >= end) {
@@ -159,7 +161,6 @@ export class Lifecycle {
       }
       this.#now(news, `waiting up to ${secondsToPass} s: ${fault.problem}`);
       await clock.sleep(3);
-      session.forget();
     }
   }
 

@@ -1,10 +1,12 @@
 /** Every fact that a run collects, as one interface. The `Driver` of a session implements it. */
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { ArchiveState, StoredFile } from "../archive/remote/local-archive.ts";
+import type { CertificateList, PendingRequests } from "../certificate-expiry/facts.ts";
 import type { KeptFile } from "../change/undeclared-facts.ts";
 import type { LocalFacts } from "../change/world.ts";
 import type { EgressFacts } from "../dependents/egress-facts.ts";
 import type { StorageFacts } from "../dependents/storage-facts.ts";
+import type { ProfileFacts, ProfileQuery } from "../master-comparison/profile.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
 import type { RoomFacts } from "../node-drain/room/facts.ts";
@@ -56,6 +58,10 @@ export interface HostProbes {
   ): Promise<ArchivedCredentials | Unknown | undefined>;
   /** The archive for an empty machine, and the facts that the machine has once it is restored. */
   newMachine(context: ProbeContext, host: RemoteHost, facts: MasterFacts): Promise<MachineSeen>;
+  /** What a master is compared with its peers by. */
+  profile(context: ProbeContext, host: RemoteHost, query: ProfileQuery): Promise<ProfileFacts | Unknown>;
+  /** @param more files to read besides the usual ones */
+  hostCertificates(host: RemoteHost, more: readonly string[]): Promise<CertificateList | Unknown>;
 }
 
 export interface SearchedHost {
@@ -73,6 +79,8 @@ export interface ClusterProbes {
   storage(host: RemoteHost, room: RoomFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
+  secretCertificates(host: RemoteHost): Promise<CertificateList | Unknown>;
+  pendingRequests(host: RemoteHost): Promise<PendingRequests | Unknown>;
   capacity(host: RemoteHost): Promise<RoomFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Objects that still refer to the hosts being retired. */

@@ -5,6 +5,7 @@ import { askForInventory } from "../ansible-inventory/look.ts";
 import { archivedAuthorities } from "../archive/remote/archived-authority.ts";
 import { archiveState, freeBytesFor } from "../archive/remote/local-archive.ts";
 import { flawOfDrill } from "../backup-drill/look.ts";
+import { probeHostCertificates, probePendingRequests, probeSecretCertificates } from "../certificate-expiry/look.ts";
 import { stepActions } from "../chain.ts";
 import type { StepAction } from "../change/apply-context.ts";
 import type { Steps } from "../change/step.ts";
@@ -13,6 +14,7 @@ import { probeEgress, probeStorage } from "../dependents/look.ts";
 import { surveyThrough } from "../etcd-membership/look.ts";
 import { orLaterSnapshot } from "../etcd-snapshot/look.ts";
 import { orLaterBackup } from "../master-backup/apply.ts";
+import { probeProfile } from "../master-comparison/look.ts";
 import { probeSdnPods } from "../master-health/look.ts";
 import { lookAtCredentials } from "../master-return/look-credentials.ts";
 import { probeKeptTexts } from "../master-return/look.ts";
@@ -63,12 +65,16 @@ const probes: Probes = {
   hostLeftovers: probeHostLeftovers,
   missingCredentials: lookAtCredentials,
   newMachine: lookAtNewMachine,
+  profile: probeProfile,
+  hostCertificates: probeHostCertificates,
 
   cluster: (host, nodes, known) => runProbe(host, clusterProbe(nodes, nodeNames(nodes, known)), clusterFacts),
   budgets: askForBudgets,
   storage: probeStorage,
   egress: probeEgress,
   sdn: probeSdnPods,
+  secretCertificates: probeSecretCertificates,
+  pendingRequests: probePendingRequests,
   capacity: askForRoom,
   members: (host, members) => surveyThrough(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,

@@ -34,7 +34,19 @@ export const preflight = {
   list: "masters",
   retiresNodes: "until done",
   also: ["acknowledge", "etcdHosts", "withoutEtcd"],
-  asks: ["budgets", "room", "storage", "egress", "sdn", "leftovers", "survey", "ansible", "git", "forReturn"],
+  asks: [
+    "budgets",
+    "room",
+    "storage",
+    "egress",
+    "sdn",
+    "leftovers",
+    "survey",
+    "ansible",
+    "git",
+    "forReturn",
+    "profiles",
+  ],
   plan: () => [],
   decide: async (session, olds, stored, removals) => {
     const isFirstRun = !("masters" in olds);

@@ -78,6 +78,8 @@ const codesBySection = {
     "return-other-name",
     "return-incomplete",
     "return-outdated",
+    "return-unlike-peers",
+    "comparison-unanswered",
     "return-occupied",
     "return-no-credentials",
     "return-no-archive",

@@ -30,6 +30,7 @@ import {
   masterFactsOf,
   memberStatusOf,
   nodeFactsOf,
+  profileFactsOf,
   sdnFactsOf,
 } from "../model/facts.ts";
 import { type Machine, isStarted, textOf } from "../model/machine.ts";
@@ -121,6 +122,14 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       facts: { ...facts, files, manifests, disabledPods, nodeService, authority, trust, certificates },
     });
   },
+  profile: (_access, host, query) =>
+    orUnknown(onHost(cluster, host, (machine) => profileFactsOf(cluster, machine, query))),
+  hostCertificates: (host) =>
+    orUnknown(
+      onHost(cluster, host, ({ keys }) => ({
+        certificates: Object.entries(keys.certificates).flatMap(([path, all]) => all.map((one) => ({ ...one, path }))),
+      })),
+    ),
 });
 
 function surveyMember(cluster: Cluster, { id, url }: Pick<SurveyedMember, "id" | "url">): SurveyedMember {
@@ -156,6 +165,8 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
   },
   egress: (host) => orUnknown(throughApi(cluster, host, () => egressFactsOf(cluster))),
   sdn: (host) => orUnknown(throughApi(cluster, host, () => sdnFactsOf(cluster))),
+  secretCertificates: (host) => orUnknown(throughApi(cluster, host, () => ({ certificates: [] }))),
+  pendingRequests: (host) => orUnknown(throughApi(cluster, host, () => ({ requests: [...cluster.pendingRequests] }))),
   capacity: (host) => {
     const nodes = cluster.nodes.map((node) => ({
       name: node.name,

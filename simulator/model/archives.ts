@@ -69,9 +69,9 @@ export const completeArchivesOf = ({ archives }: Cluster, name: string): Archive
 
 /** Unpacks an archive on an empty machine. The manifests go into `disabled/`. */
 export function restoreArchive(machine: Machine, { content }: Archive, now: number): void {
-  const { files, manifests, image, pki } = copyFiles(content);
+  const { files, manifests, image, pki, keys } = copyFiles(content);
   for (const [path, { text }] of Object.entries(files)) machine.files[path] = { text, modified: now };
   machine.manifests = Object.fromEntries(Object.keys(manifests).map((name) => [name, "disabled"]));
   machine.services[nodeUnit] ??= { enabled: false, since: undefined };
-  Object.assign(machine, { image, pki });
+  Object.assign(machine, { image, pki, keys });
 }

@@ -1,6 +1,7 @@
 /** The state of a simulated site, and what follows from it: quorum, readiness, and which processes run. */
 import { createHash } from "node:crypto";
 import type { BackupCopy } from "../../providers/archive/retention.ts";
+import type { PendingRequest } from "../../providers/certificate-expiry/facts.ts";
 import type { EgressProject } from "../../providers/dependents/egress-facts.ts";
 import type { ServerAddresses } from "../../providers/dependents/storage-facts.ts";
 import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
@@ -74,6 +75,8 @@ export class Cluster {
   services: ServiceSelector[] = [];
   /** The projects that have egress IPs. */
   projects: EgressProject[] = [];
+  /** Certificate requests that nobody has approved. */
+  pendingRequests: PendingRequest[] = [];
   inventory: InventoryState = { text: emptyInventory, keptCopies: [] };
   /** The backups on the machine that runs pulumi, the newest first. */
   archives: Archive[] = [];

@@ -1,6 +1,7 @@
 /** What a simulated machine, and the cluster's API, report about themselves. */
 import type { EgressFacts } from "../../providers/dependents/egress-facts.ts";
-import { mapValues } from "../../providers/collections.ts";
+import { filterKeys, mapValues } from "../../providers/collections.ts";
+import type { ProfileFacts, ProfileQuery } from "../../providers/master-comparison/profile.ts";
 import type { ClusterFacts, PodFacts } from "../../providers/openshift/cluster/facts.ts";
 import type { SdnFacts } from "../../providers/openshift/cluster/sdn.ts";
 import type { EndpointStatus } from "../../providers/openshift/etcd/answers.ts";
@@ -11,6 +12,7 @@ import { backendOf } from "../../providers/openshift/haproxy/switch.ts";
 import type { FileFacts, IdentityFacts, Readiness, ServiceFacts } from "../../providers/openshift/host/facts.ts";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/openshift/master/facts.ts";
+import { pathsBeyond } from "../../providers/openshift/master/pod-mounts.ts";
 import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";
 import {
   type Machine,
@@ -204,3 +206,21 @@ export const sdnFactsOf = (cluster: Cluster): SdnFacts => ({
     ready: cluster.isReady(node) && cluster.machineAt(node.address)?.sdnFault !== true,
   })),
 });
+
+export function profileFactsOf(cluster: Cluster, machine: Machine, { images, restored }: ProfileQuery): ProfileFacts {
+  const archived = cluster.archives.find(({ archive }) => archive === restored?.archive)?.content.keys;
+  const read = <T>(
+    own: Readonly<Record<string, T>>,
+    inArchive: Readonly<Record<string, T>> = {},
+  ): Record<string, T> => ({
+    ...own,
+    ...filterKeys(inArchive, (path) => pathsBeyond(restored?.paths ?? [], [path]).length === 0),
+  });
+  const { imageId = "1".repeat(64), nodePackage = "origin-node-3.11.0-1.el7" } = machine.versions ?? {};
+  return {
+    certificates: read(machine.keys.certificates, archived?.certificates),
+    hashes: read(machine.keys.hashes, archived?.hashes),
+    images: Object.fromEntries(images.slice(0, 1).map((image) => [image, imageId])),
+    nodePackage,
+  };
+}

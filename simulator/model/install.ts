@@ -4,6 +4,7 @@ import { apiCertificatePath, etcdCertificatePaths } from "../../providers/opensh
 import type { AuthorityFacts } from "../../providers/openshift/master/facts.ts";
 import { sha256Hex } from "../../providers/text/sha256.ts";
 import { Cluster, masterRoleLabel } from "./cluster.ts";
+import { installKeys } from "./keys.ts";
 import { type Machine, components, nodeUnit, peerUrlOf, isStarted, textOf } from "./machine.ts";
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
@@ -115,6 +116,7 @@ function installMaster(
     trust: { openshift: [clusterCa.openshift], etcd: [] },
     certificates: [{ path: apiCertificatePath, ends: cluster.now + certificateLifetime, names }],
   };
+  installKeys(cluster, machine);
   cluster.pods.push(consolePod(machine.name, masterRoleLabel));
   listInInventory(cluster, "masters", machine.name);
 }

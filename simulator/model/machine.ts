@@ -1,4 +1,5 @@
 /** A simulated machine. It is plain data, so that a cluster can be copied and saved. */
+import type { FileContents } from "../../providers/master-comparison/profile.ts";
 import type { MachineLacks } from "../../providers/master-return/new-machine/needs.ts";
 import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
 
@@ -37,6 +38,8 @@ export interface MachineFiles {
   /** The control plane's image in those manifests. */
   image: string;
   pki: Pick<MasterFacts, "authority" | "signers" | "trust" | "certificates">;
+  /** The files that masters are compared by, and the kubelet's certificates. */
+  keys: FileContents;
 }
 
 export interface Haproxy {
@@ -75,6 +78,8 @@ export interface Machine extends MachineFiles {
   /** Ports of programs that have nothing to do with the cluster. */
   otherPorts: number[];
   haproxy?: Haproxy;
+  /** The id of every image, and the node package; default: those of the installation. */
+  versions?: { readonly imageId?: string; readonly nodePackage?: string };
   /** Packages and images that a restored master would need. */
   lacks?: MachineLacks;
 }
@@ -84,10 +89,11 @@ export const noFiles = (): MachineFiles => ({
   manifests: {},
   image: "",
   pki: { authority: [], signers: [], trust: { openshift: [], etcd: [] }, certificates: [] },
+  keys: { certificates: {}, hashes: {} },
 });
 
-export const copyFiles = ({ files, manifests, image, pki }: MachineFiles): MachineFiles =>
-  structuredClone({ files, manifests, image, pki });
+export const copyFiles = ({ files, manifests, image, pki, keys }: MachineFiles): MachineFiles =>
+  structuredClone({ files, manifests, image, pki, keys });
 
 export const isActive = (machine: Machine, unit: Unit): boolean =>
   machine.powered && machine.services[unit]?.since !== undefined;

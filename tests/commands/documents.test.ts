@@ -6,11 +6,12 @@ import { planDifferences } from "../../commands/approved.ts";
 import { diagnosisHtml, diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import {
   answerFor,
-  diagnosisOf,
   diagnosisSchema,
   hostStates,
+  noChangeOf,
   retirementOf,
 } from "../../commands/documents/diagnosis.ts";
+import { driftAndCertificates } from "../../commands/documents/findings.ts";
 import { html } from "../../commands/documents/html.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
@@ -21,6 +22,7 @@ import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
 import { leavingHostNames, leavingNodes } from "../../providers/openshift/host/change-hosts.ts";
 import { isReachable } from "../../providers/openshift/host/facts.ts";
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
+import { standingNow } from "../../providers/pages/cluster-standing.ts";
 import { type PlanDocument, planDocument, planSchema } from "../../providers/pages/document.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
 import { checkSettings } from "../../providers/settings.ts";
@@ -186,10 +188,15 @@ describe("the doctor", () => {
     const settings = checkSettings(settingsWith(mastersOf(count)));
     const asked = Object.keys(settings.masters).map((name) => ({ name, change: retirementOf(name, settings) }));
     const answers = asked.map(({ name, change }) => answerFor(name, seen, change, () => 5));
-    const [first] = asked;
-    assert.ok(first !== undefined);
-    const hosts = hostStates(seen, first.change, { "master-1.example.com": (probedAt - 3 * 86_400) * 1000 });
-    return diagnosisOf(seen, first.change, hosts, answers, new Date(probedAt * 1000));
+    const [unchanged, made] = [noChangeOf(settings), new Date(probedAt * 1000)];
+    return {
+      format: 1 as const,
+      made: made.toISOString(),
+      standing: standingNow(seen, unchanged),
+      hosts: hostStates(seen, unchanged, { "master-1.example.com": (probedAt - 3 * 86_400) * 1000 }),
+      masters: answers,
+      ...driftAndCertificates({}, { expiring: [], requests: [], unchecked: [] }, made),
+    };
   };
   it("says which masters could go, and names what is to be accepted", () => {
     const four = found(4);
@@ -247,7 +254,8 @@ describe("the doctor", () => {
       text,
       /Against retiring master-0\.example\.com, master-1\.example\.com, master-3\.example\.com: - etcd on master-2/,
     );
-    assert.equal(text.match(/ - /g)?.length, 1, text);
+    assert.match(text, /Degraded masters: - the etcd member of master-2\S+ is not healthy: /);
+    assert.equal(text.match(/ - /g)?.length, 2, text);
     assert.match(text, /repair it first, or retire master-2\.example\.com instead/);
   });
 });

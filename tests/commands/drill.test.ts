@@ -96,6 +96,10 @@ test("the doctor tells the last drill that passed, and a failure since", () => {
       standing: "",
       hosts: [],
       masters: [],
+      differences: [],
+      expiringCertificates: [],
+      pendingCertificateRequests: [],
+      unchecked: [],
       drills,
     }).replaceAll(/\s+/g, " ");
   assert.match(doctor({}), /A backup was last booted: - never here/);

@@ -2,16 +2,22 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { groupBy } from "../../providers/collections.ts";
 
 export interface ApiObject {
   readonly kind: string;
-  readonly metadata: { readonly name: string; readonly labels?: Readonly<Record<string, string>> };
+  readonly metadata: {
+    readonly name: string;
+    readonly namespace?: string;
+    readonly labels?: Readonly<Record<string, string>>;
+  };
   readonly spec?: object;
   readonly status?: object;
 }
 
 const kindsByVersion: Readonly<Record<string, readonly string[]>> = {
-  v1: ["Node", "PersistentVolume", "Pod", "Endpoints", "Service", "ReplicationController"],
+  v1: ["Node", "PersistentVolume", "Pod", "Endpoints", "Service", "ReplicationController", "Secret"],
+  "certificates.k8s.io/v1": ["CertificateSigningRequest"],
   "apps/v1": ["ReplicaSet", "StatefulSet"],
   "batch/v1": ["Job"],
   "network.openshift.io/v1": ["HostSubnet", "NetNamespace"],
@@ -35,13 +41,18 @@ function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, 
       kind,
       name: pluralOf(kind),
       singularName: "",
-      namespaced: !/^(?:Node|PersistentVolume|HostSubnet|NetNamespace)$/.test(kind),
+      namespaced: !/^(?:Node|PersistentVolume|HostSubnet|NetNamespace|CertificateSigningRequest)$/.test(kind),
       verbs: ["get", "list"],
     }));
     answers.set(path, { kind: "APIResourceList", groupVersion: apiVersion, resources });
     for (const kind of kinds) {
       const items = objects.filter((object) => object.kind === kind).map((object) => ({ apiVersion, ...object }));
       answers.set(`${path}/${pluralOf(kind)}`, { kind: `${kind}List`, apiVersion, metadata: {}, items });
+      for (const [namespace, some] of groupBy(items, ({ metadata }) => metadata.namespace)) {
+        const list = `${path}/namespaces/${namespace}/${pluralOf(kind)}`;
+        answers.set(list, { kind: `${kind}List`, apiVersion, metadata: {}, items: some });
+        for (const item of some) answers.set(`${list}/${item.metadata.name}`, item);
+      }
     }
   }
   return answers;
@@ -63,10 +74,9 @@ export async function withFakeApi<T>(
   const server = createServer((request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
     const answer = path === failing ? undefined : answers.get(path);
-    response.writeHead(answer ? 200 : 403, { "content-type": "application/json" });
-    response.end(
-      JSON.stringify(answer ?? { kind: "Status", apiVersion: "v1", status: "Failure", code: 403, message: "denied" }),
-    );
+    const failure = path === failing ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
+    response.writeHead(answer ? 200 : failure.code, { "content-type": "application/json" });
+    response.end(JSON.stringify(answer ?? { kind: "Status", apiVersion: "v1", status: "Failure", ...failure }));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   try {

@@ -110,7 +110,8 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
     assertSucceeded(ran);
     assert.equal((await stopped)?.code, 0);
     const [, end = ""] = /(master-2\.example\.com is retired: [^]*?has\s+the commands)/.exec(ran.output) ?? [];
-    assert.match(end, /2 of 2 masters ready, etcd 2 of 2 healthy, 1 of 2 nodes ready/);
+    assert.match(end, /1 of 2 masters ready, etcd 2 of 2 healthy, 1 of 2 nodes ready/);
+    assert.match(end, /degraded +the Node of master-1\.example\.com is NotReady: /);
     assert.match(end, /not well +master-1\.example\.com is NotReady: /);
     assert.doesNotMatch(end, /master-[34]/);
     assert.equal(await logIns(before), visits + 1);

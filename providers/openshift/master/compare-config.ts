@@ -14,7 +14,7 @@ const ownKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 /** Top-level keys, but for the hosts' own names and the lists of masters; none if a file is not understood. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
   const matchers = [first, second].map(({ host }) => addressMatcher(host));
-  const [ours, theirs] = [first, second].map(({ text }) => settingsIn(text));
+  const [ours, theirs] = [first, second].map(({ text }) => parseMasterSettings(text));
   if (ours === undefined || theirs === undefined) return [];
   const comparable = (value: unknown): string =>
     sortedKeysJson(value)
@@ -25,7 +25,8 @@ export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): st
   );
 }
 
-function settingsIn(text: string): Record<string, unknown> | undefined {
+/** Undefined if the text is not a YAML mapping. */
+export function parseMasterSettings(text: string): Record<string, unknown> | undefined {
   try {
     const document = parseDocument(text, { uniqueKeys: false, logLevel: "silent" });
     const settings: unknown = document.errors.length > 0 ? null : document.toJS();

@@ -64,3 +64,6 @@ export function imagesOf(manifests: readonly string[]): string[] {
   const found = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);
   return [...new Set(found.map(([, image = ""]) => image))];
 }
+
+/** An image's name without its tag or digest. */
+export const repositoryOfImage = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");

@@ -15,11 +15,12 @@ import { masterPaths } from "../../openshift/host/paths.ts";
 import { hasRole } from "../../openshift/host/roles.ts";
 import { differingSettings } from "../../openshift/master/compare-config.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
-import { imagesOf } from "../../openshift/master/pod-mounts.ts";
+import { imagesOf, repositoryOfImage } from "../../openshift/master/pod-mounts.ts";
 import { escapeControls } from "../../text/quote.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
+import { judgeAgainstPeers } from "./unlike-peers.ts";
 
 /** It is not the machine that left. Any other refusal would follow from this one. */
 export function refuseOtherReturn(world: World, change: Change): Refusal[] {
@@ -56,7 +57,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
       passing: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
-    return [judgement, judgeNewMachine(name, world, change)];
+    return [judgement, judgeAgainstPeers(name, facts, world, change), judgeNewMachine(name, world, change)];
   });
   return joinJudgements([...hosts, { refusals: refusalsFrom(() => planReturn(world, change)) }]);
 };
@@ -129,10 +130,9 @@ function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
 
 /** Its images of which the other master has only another version, as after an upgrade. */
 function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
-  const repositoryOf = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");
   const theirs = imagesOf(like.manifests);
   return imagesOf(facts.manifests).flatMap((image) => {
-    const other = theirs.find((candidate) => repositoryOf(candidate) === repositoryOf(image));
+    const other = theirs.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));
     return other === undefined || theirs.includes(image) ? [] : [[image, other]];
   });
 }

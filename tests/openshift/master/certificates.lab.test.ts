@@ -8,18 +8,13 @@ import { rmSync } from "node:fs";
 import { after, describe, it } from "node:test";
 import { certificateFacts, certificatesShell } from "../../../providers/openshift/master/certificates.ts";
 import { PlayedHost, shells } from "../played-host.ts";
+import { selfSignedPem } from "./self-signed.ts";
 
 const host = new PlayedHost(["openssl"]);
 const bare = new PlayedHost();
 after(() => [host, bare].forEach(({ folder }) => rmSync(folder, { recursive: true })));
 
-/** PEM of a certificate that is good for so many days. */
-function certificate(days: number): string {
-  const key = host.at("key");
-  const args = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key];
-  return execFileSync("openssl", [...args, "-days", String(days), "-subj", "/CN=m"], { stdio: "pipe" }).toString();
-}
-const [short, long] = [certificate(5), certificate(700)];
+const [short, long] = [selfSignedPem("m", 5).certificate, selfSignedPem("m", 700).certificate];
 const dates = [short, long].map((pem) => {
   const output = execFileSync("openssl", ["x509", "-noout", "-enddate"], { input: pem }).toString();
   return Date.parse(output.slice("notAfter=".length)) / 1000;

@@ -1,0 +1,110 @@
+/** The part of a diagnosis that is about drift and certificates: as data, and as lines of text. */
+import { z } from "zod";
+import { type CertificateReport, expiryWarningDays } from "../../providers/certificate-expiry/look.ts";
+import type { World } from "../../providers/change/world.ts";
+import { groupBy, mapValues } from "../../providers/collections.ts";
+import { findDifferences, formatDifference, formatDifferenceFix } from "../../providers/master-comparison/compare.ts";
+import { type ItemName, comparedItems } from "../../providers/master-comparison/items.ts";
+import { ifKnown } from "../../providers/openshift/host/facts.ts";
+import { kubeletCertificatePaths } from "../../providers/openshift/master/certificate-summary.ts";
+import { countedNoun, daysBetween, firstItems } from "../../providers/pages/layout.ts";
+import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+
+export const findingsSchema = z.object({
+  differences: z
+    .array(
+      z.object({
+        item: z.enum(Object.keys(comparedItems) as ItemName[]),
+        masters: z.array(z.string()),
+        peers: z.array(z.string()).describe("The largest group of masters that are equal in this item"),
+        harmful: z.boolean().describe("It can break the cluster"),
+        problem: z.string(),
+        fix: z.string(),
+      }),
+    )
+    .describe("Drift between the masters"),
+  expiringCertificates: z
+    .array(
+      z.object({
+        host: z.string().optional().describe("Absent for a Secret"),
+        path: z.string().describe("A file, or a Secret's `namespace/name`"),
+        subject: z.string(),
+        expires: z.string().describe("ISO 8601"),
+      }),
+    )
+    .describe(`Those that have expired or expire within ${expiryWarningDays} days, the earliest first`),
+  pendingCertificateRequests: z.array(z.object({ name: z.string(), requestor: z.string(), created: z.string() })),
+  unchecked: z.array(z.string()).describe("What these three lists lack, and why"),
+});
+
+export type DriftAndCertificates = z.infer<typeof findingsSchema>;
+
+export function driftAndCertificates(
+  profiles: NonNullable<World["profiles"]>,
+  { expiring, requests, unchecked }: CertificateReport,
+  made: Date,
+): DriftAndCertificates {
+  const uncompared = Object.entries(profiles).flatMap(([name, profile]) =>
+    "unknown" in profile ? `the comparison of ${name} with its peers: ${escapeControls(profile.unknown)}` : [],
+  );
+  return {
+    differences: findDifferences(mapValues(profiles, ifKnown), made.getTime() / 1000).map((difference) => ({
+      item: difference.item,
+      masters: [...difference.masters],
+      peers: [...difference.peers],
+      harmful: difference.harmful,
+      problem: formatDifference(difference),
+      fix: formatDifferenceFix(difference),
+    })),
+    expiringCertificates: expiring.map(({ host, path, subject, expires }) => ({
+      ...(host !== undefined && { host }),
+      path,
+      subject,
+      expires: new Date(expires * 1000).toISOString(),
+    })),
+    pendingCertificateRequests: [...requests],
+    unchecked: [...uncompared, ...unchecked],
+  };
+}
+
+/** A cluster may have hundreds of kubelets. */
+const limited = (lines: readonly string[]): string[] => firstItems(lines, 20, "`--json` lists all");
+
+/** One line for each certificate, however many files and hosts have it. */
+function expiryLines({ expiringCertificates }: DriftAndCertificates, made: string): string[] {
+  const lines = [...groupBy(expiringCertificates, ({ subject, expires }) => subject + expires).values()].map((same) => {
+    const [{ subject, expires }] = same;
+    const days = daysBetween(made, expires);
+    const when = days < 0 ? "has expired" : `expires in ${countedNoun(days, "day")}`;
+    const hosts = [...new Set(same.flatMap(({ host }) => host ?? []))];
+    const paths = [...new Set(same.map(({ host, path }) => (host === undefined ? `the Secret ${path}` : path)))];
+    const onHosts = hosts.length === 0 ? "" : ` on ${firstOfList(hosts, 3)}`;
+    return `${subject} ${when} (${expires.slice(0, 10)}): ${firstOfList(paths, 2)}${onHosts}`;
+  });
+  const kubeletPaths: readonly string[] = Object.values(kubeletCertificatePaths);
+  const hasKubelet = expiringCertificates.some(({ path }) => kubeletPaths.includes(path));
+  const renewal = "a kubelet requests a new certificate before its old one expires, and the request must be approved";
+  return [...limited(lines), ...(hasKubelet ? [renewal] : [])];
+}
+
+function requestLines({ pendingCertificateRequests: requests }: DriftAndCertificates): string[] {
+  const lines = [...groupBy(requests, ({ requestor }) => requestor)].map(([requestor, some]) => {
+    const names = some.map(({ name }) => name);
+    return `${requestor}: ${firstOfList(names, 2)}`;
+  });
+  const advice = "check each with `oc describe csr <name>`, then run `oc adm certificate approve <name>`";
+  return lines.length === 0 ? [] : [...limited(lines), advice];
+}
+
+export const findingSections = (
+  findings: DriftAndCertificates,
+  made: string,
+): { title: string; lines: readonly string[] }[] => [
+  {
+    title: "Differences between the masters",
+    lines: findings.differences.map(({ problem, fix }) => `${problem}: ${fix}`),
+  },
+  { title: `Certificates that expire within ${expiryWarningDays} days`, lines: expiryLines(findings, made) },
+  { title: "Pending certificate requests", lines: requestLines(findings) },
+  { title: "Not checked", lines: limited(findings.unchecked) },
+];

@@ -1,0 +1,51 @@
+/** Reads the compared files from the archive that is going to restore them. */
+import { posix } from "node:path";
+import type { ArchiveEntry } from "../archive/archive-entries.ts";
+import { openingBy } from "../archive/remote/open-archive.ts";
+import { mapValues } from "../collections.ts";
+import { readArchivedFiles } from "../master-return/look-archives.ts";
+import { summarizeCertificates } from "../openshift/master/certificate-summary.ts";
+import { pathsBeyond } from "../openshift/master/pod-mounts.ts";
+import { readBackup } from "../restore/apply.ts";
+import type { Settings } from "../settings.ts";
+import type { ItemFiles } from "./configured-files.ts";
+import { type FileContents, type ProfileQuery, hashOfSecret } from "./profile.ts";
+
+/** Ends a loop of links. */
+const mostLinks = 20;
+
+/** Follows the archive's symbolic links, at any level of the path. */
+function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, left = mostLinks): string {
+  const names = path.split("/");
+  for (let depth = 2; depth <= names.length && left > 0; depth += 1) {
+    const link = names.slice(0, depth).join("/");
+    const { type, target = "" } = entries.get(link) ?? {};
+    if (type === "symlink")
+      return resolveLinks(posix.resolve(posix.dirname(link), target, ...names.slice(depth)), entries, left - 1);
+  }
+  return path;
+}
+
+/** @throws Refusal if the archive is altered or cannot be decrypted */
+export async function readArchivedContents(
+  wanted: ItemFiles,
+  { archive, paths }: NonNullable<ProfileQuery["restored"]>,
+  settings: Settings,
+): Promise<FileContents> {
+  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
+  const isRestored = (path: string): boolean =>
+    ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsBeyond(paths, [path]).length === 0;
+  const sourcesOf = (some: readonly string[]): Record<string, string> =>
+    Object.fromEntries(
+      some.map((path) => [path, resolveLinks(path, entries)] as const).filter(([, to]) => isRestored(to)),
+    );
+  const [certificates, secrets] = [sourcesOf(wanted.certificates), sourcesOf(wanted.secrets)];
+  const { files } = await readArchivedFiles(archive, Object.values({ ...certificates, ...secrets }), settings);
+  const contents = new Map(files.map(({ entry, bytes }) => [`/${entry.path}`, bytes]));
+  const bytesOf = (source: string): Buffer => contents.get(source) ?? Buffer.alloc(0);
+  return {
+    certificates: mapValues(certificates, (source) => summarizeCertificates(bytesOf(source).toString("latin1"))),
+    hashes: mapValues(secrets, (source) => hashOfSecret(bytesOf(source))),
+  };
+}

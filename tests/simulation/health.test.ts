@@ -1,0 +1,205 @@
+/** The preview, the summary and `doctor` agree on which master is degraded, and in which part. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
+import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import type { Probes } from "../../providers/lifecycle/probes.ts";
+import type { HealthPart } from "../../providers/master-health/fault.ts";
+import { isReachable } from "../../providers/openshift/host/facts.ts";
+import type { Cluster } from "../../simulator/model/cluster.ts";
+import { editHaproxies, site } from "../../simulator/model/install.ts";
+import { nodeUnit } from "../../simulator/model/machine.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { Stack, UpOptions } from "../../simulator/stack.ts";
+import { masterName, nodeName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
+
+const [m0, m1, m2, m3] = [masterName(0), masterName(1), masterName(2), masterName(3)];
+const { address } = site.master(1);
+
+const sdnStack = (): Promise<Stack> => adoptedStack({ sdn: true, nodes: 3 }, { retireNodes: true });
+
+const disableControllers = (cluster: Cluster, ...names: readonly string[]): void => {
+  for (const name of names) cluster.setManifest(cluster.machine(name), "controller.yaml", "disabled");
+};
+
+/** Replaces the ports that a master listens on, as long as `isDown` says so. */
+const withoutControllersPort =
+  (isDown: (name: string) => boolean) =>
+  (simulated: Probes): Partial<Probes> => ({
+    master: async (host, directory) => {
+      const facts = await simulated.master(host, directory);
+      if (!isReachable(facts) || !isDown(host.name)) return facts;
+      return { ...facts, listeners: facts.listeners.filter(({ port }) => port !== 8444) };
+    },
+  });
+
+interface DegradedState {
+  readonly part: HealthPart;
+  readonly text: RegExp;
+  readonly change?: (stack: Stack) => unknown;
+  readonly probes?: UpOptions["probes"];
+}
+
+const states: Readonly<Record<string, DegradedState>> = {
+  "controllers that are disabled": {
+    part: "controllers",
+    change: ({ cluster }) => disableControllers(cluster, m1),
+    text: /the controllers of master-1\S+ are disabled: to start them, move \S+disabled\/controller\.yaml to /,
+  },
+  "controllers that crash": {
+    part: "controllers",
+    probes: withoutControllersPort((name) => name === m1),
+    text: /the controllers of master-1\S+ are not running: see `master-logs controllers controllers`/,
+  },
+  "a member that is down": {
+    part: "member",
+    change: (stack) => (stack.acknowledge(`member-down:${m1}`).cluster.machine(m1).etcdFault = "unhealthy"),
+    text: /the etcd member of master-1\S+ is not healthy: see `master-logs etcd etcd`/,
+  },
+  "a stopped node service": {
+    part: "node",
+    change: ({ cluster }) => cluster.stopService(cluster.machine(m1), nodeUnit),
+    text: /the Node of master-1\S+ is NotReady: run `systemctl enable --now origin-node`/,
+  },
+  "a deleted Node": {
+    part: "node",
+    change: ({ cluster }) => cluster.deleteNode(m1),
+    text: /master-1\S+ has no Node: to register it, run `systemctl restart origin-node`/,
+  },
+  "a disabled server line": {
+    part: "pool",
+    change: ({ cluster }) => editHaproxies(cluster, (text) => text.replace(`${address}:8443 check`, "$& disabled")),
+    text: /master-1\S+ is disabled in atomic-openshift-api on lb-0\S+, lb-1\S+: remove `disabled` from its line in /,
+  },
+  "a server in maintenance": {
+    part: "pool",
+    change: ({ cluster }) => cluster.balancers[1]?.haproxy?.maintenance.push(address),
+    text: /master-1\S+ is MAINT in \S+ on lb-1\S+: send `set server atomic-openshift-api\/master1 state ready`/,
+  },
+  "an API that is not in the Endpoints": {
+    part: "endpoints",
+    probes: (simulated) => ({
+      cluster: async (...query) => {
+        const facts = await simulated.cluster(...query);
+        if (!isReachable(facts)) return facts;
+        const addresses = facts.endpoints.addresses.filter((other) => other !== address);
+        return { ...facts, endpoints: { ...facts.endpoints, addresses } };
+      },
+    }),
+    text: /master-1\S+ is not in the Endpoints of the kubernetes service: check `masterIP`/,
+  },
+  "an sdn pod that is not ready": {
+    part: "sdn",
+    change: ({ cluster }) => (cluster.machine(m1).sdnFault = true),
+    text: /the sdn pod of master-1\S+ is not ready: see `oc -n openshift-sdn describe pod sdn-master-1`/,
+  },
+};
+
+/** The next `up` takes new backups, so it has a summary, but it has no reason to change the cluster. */
+function loseBackups(stack: Stack): Stack {
+  stack.cluster.archives = [];
+  return stack;
+}
+
+describe("a degraded master is reported with its fix, and is not repaired", () => {
+  for (const [name, { part, text, change, probes }] of Object.entries(states))
+    it(name, async () => {
+      const stack = await sdnStack();
+      change?.(stack);
+      const diagnosis = await stack.doctor(probes);
+      assert.deepEqual(diagnosisSchema.parse(diagnosis), diagnosis);
+      assert.deepEqual(
+        diagnosis.hosts.map(({ healthy, faults }) => [healthy, ...faults.map((fault) => fault.part)]),
+        [[true], [false, part], [true], [true]],
+      );
+      const { plan, summary, actions } = await loseBackups(stack).mustUp({ probes });
+      for (const page of [plan, summary, diagnosisText(diagnosis)].map(oneLineOf)) {
+        assert.match(page, /\b3 of 4 masters ready/);
+        assert.match(page, text);
+      }
+      assert.deepEqual(actions, []);
+    });
+});
+
+describe("a fault that refuses every run is in `doctor` too", () => {
+  const faultsOf = async (stack: Stack): Promise<string[]> =>
+    (await stack.doctor()).hosts.flatMap(({ faults }) => faults.map(({ problem }) => problem));
+
+  it("an API that is disabled, without the faults that follow from it", async () => {
+    const stack = await sdnStack();
+    stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
+    assert.match(await refusalOfUp(stack), /the API of master-1\S+ is not ready/);
+    assert.deepEqual(await faultsOf(stack), [`the API of ${m1} is disabled`]);
+  });
+
+  it("a host that is off", async () => {
+    assert.deepEqual(await faultsOf(powerOff(await sdnStack(), m1)), [`${m1} cannot be reached`]);
+  });
+});
+
+it("a server line that is lost is a fault until `up` has put it back", async () => {
+  const stack = await sdnStack();
+  await quickUp(stack);
+  editHaproxies(stack.cluster, (text) => text.replace(/.* master1 .*\n/, ""));
+  const { plan, summary } = await stack.mustUp();
+  assert.match(oneLineOf(plan), /master-1\S+ has no server line in atomic-openshift-api on lb-0\S+, lb-1/);
+  assert.match(summary, /4 of 4 masters ready/);
+});
+
+it("a part that cannot be checked does not count as healthy", async () => {
+  const { standing, hosts } = await (
+    await sdnStack()
+  ).doctor(() => ({ sdn: () => Promise.resolve({ unknown: "denied" }) }));
+  assert.match(standing, /^0 of 4 masters ready/);
+  assert.equal(hosts[0]?.faults[0]?.problem, `the sdn pod of ${m0} could not be checked`);
+});
+
+it("a cluster without OpenShift SDN is not queried for its pods, and a master needs no member if its line says so", async () => {
+  const stack = (await adoptedStack()).putLine(m3, { etcd: false });
+  const { summary } = await stack.mustUp({ probes: () => ({ sdn: () => assert.fail("queried") }) });
+  assert.match(summary, /4 of 4 masters ready/);
+  assert.ok((await stack.doctor()).hosts.every(({ healthy }) => healthy));
+});
+
+it("a cordon is shown, and is not a fault", async () => {
+  const stack = await sdnStack();
+  stack.cluster.node(m1).unschedulable = true;
+  const diagnosis = await stack.doctor();
+  assert.deepEqual([diagnosis.hosts[1]?.cordoned, diagnosis.hosts[1]?.healthy], [true, true]);
+  const { plan, summary } = await loseBackups(stack).mustUp();
+  for (const page of [plan, summary, diagnosis.standing])
+    assert.match(page, /4 of 4 masters ready \(master-1 cordoned\)/);
+});
+
+it("the summary waits for controllers that went down during the run, and reports them if they stay down", async () => {
+  for (const [seconds, expected] of [
+    [40, /3 of 3 masters ready/],
+    [Infinity, /2 of 3 masters ready/],
+  ] as const) {
+    const stack = (await sdnStack()).deleteLine(m3);
+    const { cluster } = stack;
+    let since = Infinity;
+    const probes = withoutControllersPort((name) => {
+      if (cluster.findNode(m3) === undefined) since = Math.min(since, cluster.now);
+      return name === m2 && cluster.now >= since && cluster.now < since + seconds;
+    });
+    assert.match((await stack.mustUp({ probes })).summary, expected);
+  }
+});
+
+describe("a change that would leave no controllers running", () => {
+  it("is refused until one remaining master runs them", async () => {
+    const stack = (await sdnStack()).deleteLine(m3);
+    disableControllers(stack.cluster, m0, m1, m2);
+    assert.match(await refusalOfUp(stack), /no remaining master runs the controllers.* to start them, move /);
+    stack.cluster.setManifest(stack.cluster.machine(m2), "controller.yaml", "enabled");
+    assert.match((await stack.mustUp()).summary, /1 of 3 masters ready/);
+  });
+
+  it("is refused for a node too, whose pods nothing would reschedule; other runs go on", async () => {
+    const stack = await sdnStack();
+    disableControllers(stack.cluster, m0, m1, m2, m3);
+    assert.match(await refusalOfUp(stack.copy().deleteLine(nodeName(1))), /no remaining master runs the controllers/);
+    assert.match((await loseBackups(stack).mustUp()).summary, /0 of 4 masters ready/);
+  });
+});

@@ -6,7 +6,7 @@ import { awaitValues, filterKeys } from "../collections.ts";
 import type { ProbeContext } from "../lifecycle/probes.ts";
 import { ownMasterConfig } from "../master-return/plan-host.ts";
 import { returningMasters, stayingAs } from "../openshift/host/change-hosts.ts";
-import { type HostAddresses, type Unknown, ifKnown, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../openshift/host/facts.ts";
 import { kubeletCertificatePaths } from "../openshift/master/certificate-summary.ts";
 import { imagesOf } from "../openshift/master/pod-mounts.ts";
 import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
@@ -52,8 +52,9 @@ export function collectProfiles(
   world: World,
   masters: HostAddresses,
 ): Promise<Record<string, MasterProfile | Unknown>> {
-  const reachable = filterKeys(masters, (name) => isReachable(world.hosts[name]));
-  return awaitValues(reachable, async (address, name) => {
+  return awaitValues(masters, async (address, name) => {
+    const host = world.hosts[name];
+    if (!isReachable(host)) return { unknown: "it cannot be reached" };
     const config = ownMasterConfig(name, world);
     if (config === undefined) return { unknown: "it has no master-config.yaml" };
     const files = findConfiguredFiles(config.text);
@@ -62,7 +63,7 @@ export function collectProfiles(
     const facts = await session.driver.probes.profile(session, session.host(name, address), {
       certificates: [...certificates, kubeletCertificatePaths.server],
       secrets,
-      images: comparedImages(ifReachable(world.hosts[name])?.manifests ?? []),
+      images: comparedImages(host.manifests),
       ...(restored && { restored }),
     });
     return "unknown" in facts ? facts : { ...facts, files };

@@ -43,23 +43,10 @@ function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change):
     unlessRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
   const lines = linesOf(master);
   if (lines === undefined) return [];
-  const others = stayingMasters(change).flatMap((name) => (name === master ? [] : [linesOf(name) ?? []]));
-  return [
-    ...missingPools(lines, others).map((section) => ({
-      state: `has no server line in ${backendOf(section)}`,
-      fix: "add it, unless the plan of `pulumi up` does",
-    })),
-    ...lines.flatMap((line) => faultOfLine(line, facts) ?? []),
-  ];
-}
-
-/** A section that has only some masters on purpose is not a pool that this one lacks, unless it is in none at all. */
-function missingPools(own: readonly FileEntry[], others: readonly (readonly FileEntry[])[]): string[] {
-  const has = (lines: readonly FileEntry[], section: string): boolean => lines.some((line) => line.section === section);
-  const sections = [...new Set(others.flat().map(({ section }) => section))];
-  const members = (section: string): number => others.filter((lines) => has(lines, section)).length;
-  const needed = own.length === 0 ? Math.max(...sections.map(members)) : Math.max(2, others.length);
-  return sections.filter((section) => !has(own, section) && members(section) >= needed);
+  if (lines.length > 0) return lines.flatMap((line) => faultOfLine(line, facts) ?? []);
+  // a pool may list only some masters on purpose, so only a master that is in none is missing
+  const servesOthers = stayingMasters(change).some((name) => (linesOf(name) ?? []).length > 0);
+  return servesOthers ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
 }
 
 function faultOfLine(line: FileEntry, facts: BalancerFacts): PoolFault | undefined {

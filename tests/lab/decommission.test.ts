@@ -10,7 +10,6 @@ import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { connect } from "node:tls";
-import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../../lab/load.ts";
 import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load.ts";
@@ -25,9 +24,9 @@ import type { RetirementRecord } from "../../providers/retirement-report/record.
 import { endpointScript } from "../../providers/service-endpoints/apply.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
+import { assertReturnBesideDegradedMaster, diagnosisOf } from "./health.ts";
 import { assertLabIsClosed } from "./isolation.ts";
 import { nextYearTests } from "./next-year.ts";
-import { bringBack } from "./returns.ts";
 import { assertHalfRetirementIsReversed } from "./reversal.ts";
 import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import {
@@ -206,8 +205,8 @@ test("the first up adopts the cluster and touches nothing but the backups", asyn
 });
 
 test("the doctor says of each master whether it could go, and what is to be accepted", async () => {
-  const { output } = await stack.own("doctor", "--json");
-  const { hosts, masters } = diagnosisSchema.parse(JSON.parse(output.slice(output.indexOf("{"))));
+  const { hosts, masters, differences, expiringCertificates, unchecked } = await diagnosisOf(stack);
+  assert.deepEqual([differences, expiringCertificates, unchecked, hosts.flatMap(({ faults }) => faults)].flat(), []);
   const ofPool = ["master-0.example.com", "master-1.example.com"];
   for (const { name, answer, risks, against } of masters) {
     const wanted = ["even-members", ...(ofPool.includes(name) ? ["lone-server:api-of-two"] : [])];
@@ -881,7 +880,8 @@ test(
 
 nextYearTests(() => stack, everyone);
 
-test("a retired master comes back by its line, beside clients and writers", () => bringBack("master-3", stack));
+test("a retired master is refused until it has the new front-proxy CA, and comes back beside clients and a degraded master", () =>
+  assertReturnBesideDegradedMaster("master-3", stack));
 
 test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by its line", () =>
   assertHalfRetirementIsReversed("master-3", stack));

@@ -60,14 +60,16 @@ KUBECONFIG=/etc/origin/master/admin.kubeconfig oc get node ${name} --no-headers`
   assert.ok(!(name in { ...outputs.retired, ...outputs.report }));
 }
 
-/** The end of the main story: one of its retired masters comes back, in one run. */
-export async function bringBack(host: string, stack: TestStack): Promise<void> {
+/** The end of the main story: one of its retired masters comes back, in one run. @returns what `up` printed */
+export async function bringBack(host: string, stack: TestStack): Promise<string> {
   const { masters } = (await stack.outputs()) as { masters: string[] };
   const stay = masters.map((name) => name.split(".")[0] ?? name);
   const apis = await apiProcessesOn(stay);
   declareMaster(stack, host);
+  let output = "";
   await besideClients(`${host} comes back`, stay, async () => {
     const ran = await stack.upInBrief();
+    ({ output } = ran);
     assertSucceeded(ran);
     assert.match(ran.output, new RegExp(`${host}\\.example\\.com is back: `));
   });
@@ -75,4 +77,5 @@ export async function bringBack(host: string, stack: TestStack): Promise<void> {
   await assertMembers([...stay, host], [...stay, host]);
   await assertBack(host, stack);
   await assertNothingToDo(stack);
+  return output;
 }

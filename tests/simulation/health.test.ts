@@ -9,6 +9,7 @@ import { isReachable } from "../../providers/openshift/host/facts.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
 import { nodeUnit } from "../../simulator/model/machine.ts";
+import { backendText } from "../../simulator/model/texts.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack, UpOptions } from "../../simulator/stack.ts";
 import { masterName, nodeName, oneLineOf, powerOff, quickUp, refusalOfUp } from "./support.ts";
@@ -142,8 +143,14 @@ it("a server line that is lost is a fault until `up` has put it back", async () 
   await quickUp(stack);
   editHaproxies(stack.cluster, (text) => text.replace(/.* master1 .*\n/, ""));
   const { plan, summary } = await stack.mustUp();
-  assert.match(oneLineOf(plan), /master-1\S+ has no server line in atomic-openshift-api on lb-0\S+, lb-1/);
+  assert.match(oneLineOf(plan), /master-1\S+ has no server line on lb-0\S+, lb-1/);
   assert.match(summary, /4 of 4 masters ready/);
+});
+
+it("a pool that lists only some masters is not a fault of the others", async () => {
+  const stack = await sdnStack();
+  editHaproxies(stack.cluster, (text) => text + backendText("some", [0, 1, 2].map(site.master), 8443));
+  assert.match((await stack.doctor()).standing, /^4 of 4 masters ready/);
 });
 
 it("a part that cannot be checked does not count as healthy", async () => {

@@ -1,0 +1,111 @@
+/** A return after `redeploy-certificates.yml`, on a cluster that has a degraded master. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { type Diagnosis, diagnosisSchema } from "../../commands/documents/diagnosis.ts";
+import { qualifiedName } from "../../lab/cluster.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { oneLineOf } from "../simulation/support.ts";
+import { declareMaster } from "./replacements.ts";
+import { bringBack } from "./returns.ts";
+import { type TestStack, assertSucceeded, eventually, runScriptOn, testTranscript } from "./stack.ts";
+
+const degraded = "master-1";
+const folder = "/etc/origin/master";
+const sessionSecrets = `${folder}/session-secrets.yaml`;
+
+async function mustRun(host: string, script: string): Promise<string> {
+  const ran = await runScriptOn(host, `set -e\n${script}`);
+  assertSucceeded(ran);
+  return ran.output;
+}
+
+async function copyFromFirstMaster(paths: readonly string[], hosts: readonly string[]): Promise<void> {
+  const packed = await mustRun("master-0", `tar -czPf - ${paths.join(" ")} | base64 -w0`);
+  await Promise.all(hosts.map((host) => mustRun(host, `echo ${packed} | base64 -d | tar -xzPf -`)));
+}
+
+/** What the playbook does to the front-proxy files. The client certificate gets 30 days, for `doctor` to find. */
+async function redeployFrontProxy(masters: readonly string[]): Promise<void> {
+  const newKey = (name: string): string =>
+    `-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${name}.key`;
+  await mustRun(
+    "master-0",
+    `cd ${folder}
+openssl req -x509 ${newKey("front-proxy-ca")} -days 1825 -subj /CN=openshift-signer@2 -out front-proxy-ca.crt
+openssl req -new ${newKey("aggregator-front-proxy")} -subj /CN=aggregator-front-proxy |
+  openssl x509 -req -CA front-proxy-ca.crt -CAkey front-proxy-ca.key -set_serial 2 -days 30 -out aggregator-front-proxy.crt`,
+  );
+  const others = masters.filter((name) => name !== "master-0");
+  await copyFromFirstMaster([`${folder}/front-proxy-ca.*`, `${folder}/aggregator-front-proxy.*`], others);
+}
+
+async function setControllers(isEnabled: boolean): Promise<void> {
+  const { pods, disabled } = masterPaths;
+  const [from, to] = isEnabled ? [disabled, pods] : [pods, disabled];
+  await mustRun(
+    degraded,
+    `mkdir -p ${disabled}; mv ${from}/controller.yaml ${to}; oc adm ${isEnabled ? "uncordon" : "cordon"} ${qualifiedName(degraded)}`,
+  );
+  await eventually(`the controllers of ${degraded} follow their manifest`, 120, async () => {
+    const { output } = await runScriptOn(degraded, "ss -Hltn 'sport = :8444'");
+    return output.includes("LISTEN") === isEnabled ? undefined : `ss: ${output}`;
+  });
+}
+
+export async function diagnosisOf(stack: TestStack): Promise<Diagnosis> {
+  const { output } = await stack.own("doctor", "--json");
+  return diagnosisSchema.parse(JSON.parse(output.slice(output.indexOf("{"))));
+}
+
+async function assertDoctorFindsAll(stack: TestStack, masters: readonly string[]): Promise<void> {
+  const { hosts, differences, expiringCertificates, unchecked } = await diagnosisOf(stack);
+  const name = qualifiedName(degraded);
+  assert.deepEqual(
+    hosts.flatMap((host) => host.faults.map(({ part }) => [host.name, part, host.cordoned])),
+    [[name, "controllers", true]],
+  );
+  assert.deepEqual(
+    differences.map(({ item, harmful }) => [item, harmful]),
+    [["session-secrets", true]],
+  );
+  assert.deepEqual(
+    expiringCertificates.map(({ host, path }) => `${host} ${path}`),
+    masters.map((host) => `${qualifiedName(host)} ${folder}/aggregator-front-proxy.crt`),
+  );
+  assert.deepEqual(unchecked, []);
+}
+
+export async function assertReturnBesideDegradedMaster(host: string, stack: TestStack): Promise<void> {
+  const masters = ((await stack.outputs())["masters"] as string[]).map((name) => name.split(".")[0] ?? name);
+  const config = readFileSync(stack.config, "utf8");
+  const fault = /degraded the controllers of master-1\S+ are disabled: to start them, move /;
+  const [secretHash] = await Promise.all([
+    mustRun(
+      degraded,
+      `echo '- authentication: another' >>${sessionSecrets}; tr -d ' \\n' <${sessionSecrets} | sha256sum`,
+    ),
+    redeployFrontProxy(masters),
+    setControllers(false),
+  ]);
+  await assertDoctorFindsAll(stack, masters);
+
+  const refused = oneLineOf((await declareMaster(stack, host).previewInBrief()).output);
+  const advice = /cannot come back: it differs from .*? in the front-proxy CA .*? To fix it, copy (.*?) from master-/;
+  await copyFromFirstMaster(advice.exec(refused)?.[1]?.split(", ") ?? assert.fail(refused), [host]);
+  assert.match(oneLineOf((await stack.previewInBrief()).output), fault);
+
+  const summary = oneLineOf(
+    await bringBack(
+      host,
+      stack.edit(() => config),
+    ),
+  );
+  assert.ok(summary.includes(`${masters.length} of ${masters.length + 1} masters ready (master-1 cordoned)`), summary);
+  assert.match(summary, fault);
+  for (const text of [
+    readFileSync(testTranscript, "utf8"),
+    (await stack.pulumi("stack", "export", "--stack", stack.name)).output,
+  ])
+    assert.ok(!text.includes(secretHash.slice(0, 16)), "the hash of a secret was stored or shown");
+  await Promise.all([setControllers(true), mustRun(degraded, `sed -i '$d' ${sessionSecrets}`)]);
+}

@@ -64,6 +64,7 @@ export class RunPages {
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: RetirementRecord[] = [];
   readonly #troubles: string[] = [];
+  readonly #found = new Set<string>();
   #since = 0;
   /** The steps in hand → `Date.now()` at their start. */
   readonly #inHand = new Map<Step, number>();
@@ -198,6 +199,11 @@ export class RunPages {
   leftBehind(host: string, why: string): void {
     this.#leftBehind[host] = why;
   }
+  /** A step has found something that does not stop the run. It is also shown at once, since the run may not finish. */
+  found(note: string): void {
+    if (!this.#found.has(note)) void this.log.page(`note: ${note}`);
+    this.#found.add(note);
+  }
   /** What a step of the last resource has found. */
   reported(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push(record as RetirementRecord);
@@ -233,6 +239,7 @@ export class RunPages {
       degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
       backups: this.#done.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
       troubles: this.#troubles,
+      notes: [...this.#found],
       reports: this.#reports,
       leftBehind: this.#leftBehind,
       never: neverAgain({ world, change }),

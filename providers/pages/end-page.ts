@@ -25,6 +25,8 @@ export interface RunEnd {
   readonly degraded?: readonly string[];
   /** What works worse in the cluster than before the run. */
   readonly troubles: readonly string[];
+  /** What steps have found that did not stop the run. */
+  readonly notes?: readonly string[];
   /** Folder of the copies, where this run has taken some. */
   readonly backups: string | undefined;
   readonly reports: readonly RetirementRecord[];
@@ -59,6 +61,7 @@ export function endPage(end: RunEnd): string {
     `  ${standing}`,
     ...degradedLines(end.degraded ?? []),
     ...labelledItems("not well", troubles),
+    ...labelledItems("notes", end.notes ?? []),
     ...labelledItems("never", never),
     ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, `\`${reportCommand}\``)),
     ...labelledItems("backups", backups === undefined ? [] : [backups]),

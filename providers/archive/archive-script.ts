@@ -18,6 +18,9 @@ export interface ArchiveContent {
   readonly packages: boolean;
 }
 
+/** Settings that openshift-ansible writes on some hosts. Releases up to 0.13.0 did not save them. */
+export const optionalSettingPaths: readonly string[] = ["/etc/firewalld", "/etc/multipath.conf", "/etc/tuned"];
+
 /** What openshift-ansible writes beside the vendor's list, and a new machine needs to become the master. */
 export const installedPaths: readonly string[] = [
   ...["master-restart", "master-exec", "master-logs", "openshift-node"].map((name) => `/usr/local/bin/${name}`),
@@ -29,6 +32,7 @@ export const installedPaths: readonly string[] = [
   "/etc/profile.d/etcdctl.sh",
   "/etc/sysctl.d/99-openshift.conf",
   "/etc/tmpfiles.d/cleanup-cni.conf",
+  ...optionalSettingPaths,
 ];
 
 export const masterContent: ArchiveContent = {

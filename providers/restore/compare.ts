@@ -3,6 +3,7 @@ import { type ArchiveEntry, withoutSelfLinks } from "../archive/archive-entries.
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { isAddedByBackup, isUnreadableName } from "./objections.ts";
+import { sdnStateFiles } from "./sdn-files.ts";
 
 export interface RestoreWish {
   /** Absolute names of files and folders; empty = everything. */
@@ -46,12 +47,14 @@ export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWi
   ];
   if (refused.length > 0)
     throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
-  const isGood = (entry: ArchiveEntry) => !isLink(entry) && !isUnreadableName(entry.path);
+  const isStale = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !wanted.includes(path);
+  const isGood = (entry: ArchiveEntry) => !isLink(entry) && !isUnreadableName(entry.path) && !isStale(entry);
   return {
     chosen: all.filter(isGood),
     leftOut: [
       ...all.filter(isLink).map(linkOf),
       ...all.filter(({ path }) => isUnreadableName(path)).map((entry) => `${shown(entry)}: its name is no UTF-8`),
+      ...all.filter(isStale).map((entry) => `${shown(entry)}: the SDN's pods write it; --files can select it by name`),
     ],
   };
 }
@@ -179,6 +182,9 @@ const readers: readonly [below: RegExp, advice: string][] = [
   ],
   [/^etc\/sysconfig\/docker/, "docker: systemctl restart docker (it restarts every container)"],
   [/^etc\/sysconfig\/iptables/, "iptables: systemctl restart iptables, then docker and the node service"],
+  [/^etc\/firewalld(\/|$)/, "firewalld, if it is active: firewall-cmd --reload"],
+  [/^etc\/multipath\.conf$/, "multipathd: systemctl reload multipathd"],
+  [/^etc\/tuned(\/|$)/, "tuned: systemctl restart tuned"],
   [/^etc\/systemd\//, "systemd: systemctl daemon-reload, then restart that unit"],
   [/^etc\/dnsmasq\./, "dnsmasq: systemctl restart dnsmasq"],
   [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],

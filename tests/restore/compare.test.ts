@@ -234,3 +234,10 @@ test("every entry of the list has ten fields, whatever its name", () => {
   assert.equal(list.length, 21);
   assert.deepEqual(list.slice(10, 13), ["file", "etc/x/a\nb ", "etc/x"]);
 });
+
+test("the SDN's state is restored only if it is selected by name", () => {
+  const [cni, database] = [file("etc/cni/net.d/80-openshift-network.conf"), file("etc/origin/openvswitch/conf.db")];
+  const { chosen, leftOut } = chooseEntries([cni, database, file("etc/origin/a")], { files: [], skipLinks: false });
+  assert.deepEqual([chosen.map(({ path }) => path), leftOut.length], [["etc/origin/a"], 2]);
+  assert.deepEqual(chooseEntries([cni, database], { files: [`/${cni.path}`], skipLinks: false }).chosen, [cni]);
+});

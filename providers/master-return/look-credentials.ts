@@ -4,13 +4,15 @@ import type { ProbeContext } from "../lifecycle/probes.ts";
 import type { ReturningMaster } from "../openshift/host/change-hosts.ts";
 import { type Unknown, fileFromBytes } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { askHost } from "../remote/host/host.ts";
+import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { lookAtFiles } from "../restore/apply.ts";
+import { type FileDifference, compareFiles } from "../restore/compare.ts";
 import { destroyableCredentials } from "../retirement-report/credential-table.ts";
 import { credentialMatcher, hashedFiles, hashedFilesScript } from "../retirement-report/destroy-script.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 import type { ArchivedCredentials } from "./facts.ts";
-import { archivesOfMaster, readArchivedFiles } from "./look-archives.ts";
+import { type ArchivedFile, archivesOfMaster, readArchivedFiles } from "./look-archives.ts";
 
 /** Without one of these no API starts; the rest is put back where an archive has it. */
 const essentials = [
@@ -43,6 +45,7 @@ export async function lookAtCredentials(
     if (paths.length === 0) break;
     try {
       const archived = await readArchivedFiles(archive, paths, session.settings);
+      await placeOnHost(session.host(name, address), archived.files);
       const config = archived.files.find(({ entry }) => `/${entry.path}` === masterPaths.masterConfig);
       return { archive, paths, masterConfig: config && fileFromBytes(masterPaths.masterConfig, config.bytes) };
     } catch (error) {
@@ -56,6 +59,33 @@ export async function lookAtCredentials(
     needed.filter((path) => !there.has(path)),
   );
   return missing.length === 0 ? undefined : { unknown: `it lacks ${missing.join(", ")}, and ${flaw}` };
+}
+
+/**
+ * Where the files belong on the host, and what is there now. On Atomic Host, /root and /home are links into /var. Only
+ * such links directly in `/` are followed, since only root can create them.
+ * @param root in front of every path, for tests
+ * @throws Refusal if a file cannot be restored there
+ */
+export async function placeOnHost(
+  host: RemoteHost,
+  archived: readonly ArchivedFile[],
+  root = "",
+): Promise<{ machineId: string; files: ArchivedFile[]; differences: FileDifference[] }> {
+  const topOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
+  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archived.map(topOf))]}; do
+  [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
+done`;
+  const { stdout } = await host.ask(script, { what: "resolving links in /", deadline: 30, limit: 65_536 });
+  const links = stdout.replaceAll(` ${root}/`, " /").matchAll(/^(\w+) \/(\w[\w-]*(?:\/\w[\w-]*)*)$/gm);
+  const targets = new Map([...links].map(([, top, target]) => [top, target]));
+  const files = archived.map((file) => {
+    const top = topOf(file);
+    return { ...file, entry: { ...file.entry, path: (targets.get(top) ?? top) + file.entry.path.slice(top.length) } };
+  });
+  const entries = files.map(({ entry }) => entry);
+  const { machineId, seen } = await lookAtFiles(host, entries, root);
+  return { machineId, files, differences: compareFiles(entries, seen) };
 }
 
 /** The list of credentials has no links, which serve as well. */

@@ -12,6 +12,7 @@ import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
 import type { LookAccess } from "../../providers/change/look-access.ts";
 import { readArchivedFiles } from "../../providers/master-return/look-archives.ts";
 import { lookAtCredentials } from "../../providers/master-return/look-credentials.ts";
+import type { CommandOptions } from "../../providers/remote/host/host.ts";
 import { changeWithout, master, probed } from "../change/world.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "return-credentials-"));
@@ -34,9 +35,11 @@ cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
 }
 
 /** On a host that has only a.key left. */
-function missingOn(name: string): ReturnType<typeof lookAtCredentials> {
+function missingOn(name: string, place = "absent"): ReturnType<typeof lookAtCredentials> {
   const stdout = probed({ files: `${"0".repeat(64)}  etc/origin/master/a.key\nend\n` });
-  const session = { settings, archive: folder, host: () => ({ ask: () => Promise.resolve({ stdout }) }) };
+  const ask = (_script: string, { stdin }: CommandOptions) =>
+    Promise.resolve({ stdout: stdin ? `0 ${place}\n1 ${place}\n` : stdout });
+  const session = { settings, archive: folder, host: () => ({ ask }) };
   const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine: "ab" } as const;
   return lookAtCredentials(session as unknown as LookAccess, name, returning);
 }
@@ -65,4 +68,9 @@ test("without an archive, or with an altered one, the reason is told", async () 
   );
   appendFileSync(await archived(name, 2025), "altered");
   assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is not what was backed up/);
+});
+
+test("a file that cannot be restored in its place is refused in the preview", async () => {
+  await archived(master(5), 2025);
+  assert.match(JSON.stringify(await missingOn(master(5), "through")), /"unknown":.* reached through a link/);
 });

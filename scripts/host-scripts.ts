@@ -35,7 +35,9 @@ import { restartAloneScript } from "../providers/flannel-network/restart-script.
 import { profileProbe } from "../providers/master-comparison/profile.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
 import { keptTextsProbe } from "../providers/master-return/look.ts";
-import { knockScript } from "../providers/master-return/new-machine/apply.ts";
+import { knockScript, resolveScript } from "../providers/master-return/new-machine/apply-first-start.ts";
+import { firstStartCommands, firstStartScript } from "../providers/master-return/new-machine/first-start.ts";
+import { digestsProbe, nodeImagesProbe } from "../providers/master-return/new-machine/images.ts";
 import { machineProbe } from "../providers/master-return/new-machine/needs.ts";
 import { budgetProbe } from "../providers/node-drain/disruption-budgets.ts";
 import { deletionScript, evictScript } from "../providers/node-drain/drain-script.ts";
@@ -148,6 +150,10 @@ export const hostScripts = (): Record<string, string> => ({
   knockScript: knockScript("192.168.55.21", [8443, 2380]),
   linksScript: linksScript(""),
   machineProbe: machineProbe(["localhost/lab/pod:v1"]),
+  digestsProbe: digestsProbe(["localhost/lab/pod:v1"]),
+  nodeImagesProbe: nodeImagesProbe(),
+  firstStartScript: firstStartScript(firstStartCommands(true)),
+  resolveScript: resolveScript(5),
   keptProbe: keptProbe(["/etc/haproxy/haproxy.cfg"]),
   keptTextsProbe: keptTextsProbe(["/etc/haproxy/haproxy.cfg"], "master-3"),
   lastWordsScript,

@@ -57,7 +57,12 @@ export interface HostProbes {
     master: ReturningMaster,
   ): Promise<ArchivedCredentials | Unknown | undefined>;
   /** The archive for an empty machine, and the facts that the machine has once it is restored. */
-  newMachine(context: ProbeContext, host: RemoteHost, facts: MasterFacts): Promise<MachineSeen>;
+  newMachine(
+    context: ProbeContext,
+    host: RemoteHost,
+    facts: MasterFacts,
+    peers: readonly RemoteHost[],
+  ): Promise<MachineSeen>;
   /** What a master is compared with its peers by. */
   profile(context: ProbeContext, host: RemoteHost, query: ProfileQuery): Promise<ProfileFacts | Unknown>;
   /** @param more files to read besides the usual ones */

@@ -18,7 +18,8 @@ import { nodeNameOf } from "../openshift/host/identity.ts";
 import { moveManifestBack } from "../static-pods/apply.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
-import { prepareFirstStart } from "./new-machine/apply.ts";
+import { awaitNetwork, awaitNetworkBeforeApi, removeStaleCniFile } from "./apply-network.ts";
+import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 
 /** Seconds for a kubelet to register, and for its network to come up. */
 const nodeSeconds = 300;
@@ -26,16 +27,21 @@ const nodeSeconds = 300;
 /** The start ends only once the kubelet is up: no member is added whose pod nobody would start. */
 export async function startNodeService(
   context: StepContext,
-  { host, unit, first }: Step<"start-node-service">,
+  { host, unit, first, sdn }: Step<"start-node-service">,
 ): Promise<void> {
   if (first !== undefined) await prepareFirstStart(context, host, first);
+  if (sdn !== undefined) await removeStaleCniFile(context, sdn);
   const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl start ${`${unit}.service`} 2>&1`;
   await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }
 
 /** Waits until the port is listened on, and an API until it is ready too. */
 export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
-  const { host, manifest, port } = step;
+  const { host, manifest, port, sdn } = step;
+  if (sdn !== undefined) {
+    await awaitNetworkBeforeApi(context, sdn);
+    await permitChange(context);
+  }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === "apiserver.yaml";
   const logs = `\`master-logs ${isApi ? "api api" : "controllers controllers"}\` there tells why not`;
@@ -60,6 +66,7 @@ export async function restoreNode(context: StepContext, step: Step<"restore-node
   };
   await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
   for (const words of step.first) await run(words);
+  if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
   await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
   if (step.egress !== undefined) {
     const called = nodeNameOf(step.node, context.change);
@@ -67,6 +74,7 @@ export async function restoreNode(context: StepContext, step: Step<"restore-node
     for (const ip of taken) context.say(formatTakenIp(ip));
     if (patch !== undefined) await run(patchSubnetWords(called, patch));
   }
+  if (step.isNewMachine) await checkPortsAndDns(context, step.node, step.host);
   await run(step.last);
 }
 

@@ -28,6 +28,8 @@ export interface MasterArchive {
   /** Why newer archives are not taken. */
   readonly passedOver: readonly string[];
   readonly lacks: MachineLacks;
+  /** What is not restored or could not be checked, for the plan. */
+  readonly notes?: readonly string[];
 }
 
 export interface MachineSeen {

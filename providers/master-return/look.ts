@@ -36,10 +36,13 @@ export async function lookForReturn(session: LookAccess, world: World, change: C
     (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
   );
   const { probes } = session.driver;
+  const peers = Object.entries(stayingAs(change, "master"))
+    .filter(([name]) => isReachable(world.hosts[name]))
+    .map(([name, address]) => session.host(name, address));
   const [kept, credentials, machines] = await Promise.all([
     lookAtKeptTexts(session, world, change),
     awaitValues(out, (master, name) => probes.missingCredentials(session, name, master)),
-    awaitValues(empty, ({ host, facts }) => probes.newMachine(session, host, facts)),
+    awaitValues(empty, ({ host, facts }) => probes.newMachine(session, host, facts, peers)),
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },

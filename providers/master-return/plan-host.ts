@@ -19,24 +19,28 @@ import { type FileFacts, ifKnown, ifReachable } from "../openshift/host/facts.ts
 import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { type MasterFacts, runsEtcd } from "../openshift/master/facts.ts";
+import { sdnCniFile } from "../restore/sdn-files.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { controllersPod, disableManifestSteps } from "../static-pods/plan.ts";
 import { sh } from "../text/quote.ts";
 import type { ArchivedCredentials } from "./facts.ts";
+import { type SdnHost, sdnHostOf } from "./network.ts";
 import {
   type FirstStart,
+  clusterDnsName,
   firstStartOf,
-  lostMemberSteps,
-  restoreSteps,
-  takeOutSteps,
-  withoutLostMember,
-} from "./new-machine/plan.ts";
+  formatFirstStart,
+  secondaryPorts,
+} from "./new-machine/first-start.ts";
+import { lostMemberSteps, restoreSteps, takeOutSteps, withoutLostMember } from "./new-machine/plan.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
     "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
-    "start-node-service": { readonly unit: string; readonly first?: FirstStart };
-    "enable-manifest": { readonly manifest: string; readonly port: number };
+    /** With `sdn`, a stale CNI file is removed first. */
+    "start-node-service": { readonly unit: string; readonly first?: FirstStart; readonly sdn?: SdnHost };
+    /** With `sdn`, the step first waits for the pod network. */
+    "enable-manifest": { readonly manifest: string; readonly port: number; readonly sdn?: SdnHost };
     /** Commands of `oc`: those once the Node is registered, and the one once it is Ready. */
     "restore-node": {
       readonly node: string;
@@ -44,6 +48,10 @@ declare module "../change/step.ts" {
       readonly last: readonly string[];
       /** What its HostSubnet gets before the last command, as far as it is still free then. */
       readonly egress?: HostEgress;
+      /** The last command waits for the pod network. */
+      readonly sdn?: SdnHost;
+      /** Its ports and DNS are checked before the last command. */
+      readonly isNewMachine?: true;
     };
   }
 }
@@ -63,7 +71,8 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   if (isNodeRestored(name, world, change)) return [];
   const facts = stayingMasterFacts(world, name);
   const first = firstStartOf(name, facts, world, change);
-  const start = serviceSteps(name, facts, first);
+  const sdn = sdnHostOf(name, world, change);
+  const start = serviceSteps(name, facts, first, sdn);
   const isFirstStartDue = first !== undefined && start.length > 0;
   const files = master.wasOut ? ownFileSteps(name, world, change, isFirstStartDue) : [];
   const isOff = (manifest: string): boolean =>
@@ -76,7 +85,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
   const lost = lostMemberSteps(name, world, change);
   // no data is set aside while etcd lists its member
   const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
-  const port = hostApiPort(identityOf(name, change));
+  const api = manifestStep(name, "apiserver.yaml", hostApiPort(identityOf(name, change)));
   const isLed = facts.listeners.some((listener) => listener.port === 8444);
   return [
     ...onLine("make ready", [
@@ -89,7 +98,7 @@ export function planOwnSteps(name: string, master: ReturningMaster, world: World
     ]),
     ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
     ...onLine("switch on", [
-      ...(isOff("apiserver.yaml") || !facts.readiness.ready ? [manifestStep(name, "apiserver.yaml", port)] : []),
+      ...(isOff("apiserver.yaml") ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
       ...(isOff(controllersPod.manifest) || !isLed
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
@@ -151,17 +160,30 @@ function credentialSteps(host: string, world: World): Step[] {
   ];
 }
 
-function serviceSteps(host: string, { nodeService }: MasterFacts, first: FirstStart | undefined): Step[] {
+function serviceSteps(
+  host: string,
+  { nodeService }: MasterFacts,
+  first: FirstStart | undefined,
+  sdnHost: SdnHost | undefined,
+): Step[] {
   if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
-  const { unit } = nodeService;
-  const commands = [sh`systemctl enable ${unit}.service`, sh`systemctl start ${unit}.service`];
-  const step = { do: "start-node-service", host, unit, title: `enable and start ${unit}`, commands } as const;
-  if (first === undefined) return [step];
-  const title = `make it read its new files; prove that ${first.from} reaches its ports ${first.ports.join(", ")}; ${step.title}`;
-  return [{ ...step, first, title, commands: [...first.commands, ...commands] }];
+  const { unit, active } = nodeService;
+  // a running kubelet has already read the CNI file, and its sdn pod would not write the file again
+  const sdn = active ? undefined : sdnHost;
+  const commands = [
+    ...(first ? formatFirstStart(first) : []),
+    ...(sdn ? [sh`rm -f ${sdnCniFile}   # unless its Node still has an sdn pod`] : []),
+    sh`systemctl enable ${unit}.service`,
+    sh`systemctl start ${unit}.service`,
+  ];
+  const before = first
+    ? `apply its restored settings; verify that ${first.from} reaches its ports ${first.ports.join(", ")}; `
+    : "";
+  const title = `${before}enable and start ${unit}`;
+  return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];
 }
 
-const manifestStep = (host: string, manifest: string, port: number): Step => ({
+const manifestStep = (host: string, manifest: string, port: number): Step<"enable-manifest"> => ({
   do: "enable-manifest",
   host,
   manifest,
@@ -172,6 +194,9 @@ const manifestStep = (host: string, manifest: string, port: number): Step => ({
       : `controllers on: ${manifest} back from disabled/, until port ${port} is open`,
   commands: [`mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`],
 });
+
+const afterNetwork = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>
+  sdn === undefined ? step : { ...step, sdn, title: `wait for its pod network; ${step.title}` };
 
 /**
  * A Node that was never deleted still has its HostSubnet, which is left as it is. Without the facts, the plan has all
@@ -185,7 +210,8 @@ function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: W
 
 function nodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
   answeredCluster(world);
-  const { left, marks } = master;
+  const { left, marks, anew } = master;
+  const sdn = sdnHostOf(node, world, change);
   const called = nodeNameOf(node, change);
   const egress = egressPatch(called, master, world);
   const { labels = [], taints = [] } = marks ?? {};
@@ -202,7 +228,14 @@ function nodeStep(node: string, master: ReturningMaster, world: World, change: C
     first,
     last,
     ...(egress && { egress: { egressIPs: [], egressCIDRs: [], ...egress } }),
-    title: `wait until the Node ${called} is Ready; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
+    ...(sdn && { sdn }),
+    ...(anew && {
+      isNewMachine: true,
+      notes: [
+        `a note follows if a firewall blocks its ports ${secondaryPorts.map(({ port }) => port).join(", ")}, or if it cannot resolve ${clusterDnsName}`,
+      ],
+    }),
+    title: `wait until the Node ${called} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
     commands: [...first, ...(egress ? [patchSubnetWords(called, egress)] : []), last].map((words) => sh`oc ${words}`),
   };
 }

@@ -1,7 +1,7 @@
 /**
  * Brings a master back, on its old machine or on an empty one, or turns a half-finished retirement round. The chain has
  * the order of leaving, so the resources before plan nothing for such a master, and this one does all but the
- * inventory. It deletes no file and restarts no API; delete forgets.
+ * inventory. It deletes no file but the SDN's stale CNI file, and restarts no API; delete forgets.
  */
 import { certificateAuthority } from "../certificate-authority/resource.ts";
 import { afterReturn } from "../change/returns.ts";

@@ -3,9 +3,11 @@ import { memberOfHost } from "../../providers/change/members.ts";
 import { isLeavingNode } from "../../providers/change/nodes.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { planEgressRestore } from "../../providers/dependents/remembered-egress.ts";
+import type { SdnHost } from "../../providers/master-return/network.ts";
 import { controllerKey, namespacedName } from "../../providers/node-drain/drain-rehearsal.ts";
 import { infrastructureOf, workloadKey } from "../../providers/node-drain/room/rehearsal.ts";
-import { egressFactsOf } from "../model/facts.ts";
+import { nodeNameOf } from "../../providers/openshift/host/identity.ts";
+import { egressFactsOf, sdnFactsOf } from "../model/facts.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
 import { evictPods } from "../model/workloads.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
@@ -26,6 +28,12 @@ function withMarks(marks: readonly string[], commands: readonly (readonly string
     .flatMap((words) => words.filter((word) => /^\w.*=/.test(word)));
   const keyOf = (mark: string): string => mark.replace(/=.*/, "");
   return [...marks.filter((mark) => !given.map(keyOf).includes(keyOf(mark))), ...given].sort();
+}
+
+function requireNetwork({ cluster, context }: StepScope, sdn: SdnHost | undefined): void {
+  if (sdn === undefined) return;
+  const pod = sdnFactsOf(cluster).pods.find(({ node }) => node === nodeNameOf(sdn.name, context.change));
+  if (pod?.ready !== true) throw new Error(`the pod network of ${sdn.name} does not work`);
 }
 
 export const nodeSteps: SimulatedSteps<
@@ -66,6 +74,7 @@ export const nodeSteps: SimulatedSteps<
     const { labels, taints } = node.marks;
     node.marks = { labels: withMarks(labels, step.first, "label"), taints: withMarks(taints, step.first, "taint") };
     scope.checkpoint();
+    requireNetwork(scope, step.sdn);
     if (!scope.cluster.isReady(node)) throw new Error(`the Node ${step.node} does not become Ready`);
     const restored = step.egress && planEgressRestore(node.name, step.egress, egressFactsOf(scope.cluster)).patch;
     if (restored) node.egress = { egressIPs: [], egressCIDRs: [], ...restored };
@@ -88,8 +97,9 @@ export const nodeSteps: SimulatedSteps<
     if (lease && !isStarted(cluster.findMachine(cluster.leaseHolder), "controller.yaml"))
       throw new Error("no other master takes the controllers' leases");
   },
-  "enable-manifest": (scope, { host, manifest }) => {
+  "enable-manifest": (scope, { host, manifest, sdn }) => {
     const machine = scope.connect(host);
+    requireNetwork(scope, sdn);
     scope.cluster.setManifest(machine, manifest as Component, "enabled");
     if (!isStarted(machine, manifest as Component)) throw new Error(`${host}: the pod of ${manifest} does not start`);
     if (manifest === "apiserver.yaml") scope.requireApi(host);

@@ -14,9 +14,11 @@ import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
 import type { LookAccess } from "../../providers/change/look-access.ts";
 import type { MasterArchive } from "../../providers/master-return/facts.ts";
 import type { MachineSeen } from "../../providers/master-return/facts.ts";
-import { knockScript, unpackMaster } from "../../providers/master-return/new-machine/apply.ts";
+import { placeOnHost } from "../../providers/master-return/look-credentials.ts";
+import { knockScript } from "../../providers/master-return/new-machine/apply-first-start.ts";
+import { unpackMaster } from "../../providers/master-return/new-machine/apply.ts";
 import { lookAtNewMachine } from "../../providers/master-return/new-machine/look.ts";
-import { machineLacks, machineProbe } from "../../providers/master-return/new-machine/needs.ts";
+import { machineProbe, parseMissing } from "../../providers/master-return/new-machine/needs.ts";
 import { masterFacts } from "../../providers/openshift/master/facts.ts";
 import type { CommandOptions, RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
@@ -44,7 +46,8 @@ const pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const oldMaster = `put() { mkdir -p "$(dirname "$1")"; printf '%s\\n' "\${2:-$1}" >"$1"; }
 for file in etc/origin/master/master-config.yaml etc/origin/master/a.key etc/origin/node/pods/etcd.yaml etc/sysconfig/docker \\
   etc/sysconfig/network-scripts/ifcfg-eth0 etc/pki/entitlement/a.pem etc/pki/ca-trust/source/anchors/a.crt srv/audit/policy \\
-  etc/origin/node/certificates/client-2026.pem etc/systemd/system/origin-node.service usr/local/bin/master-restart; do put $file; done
+  etc/origin/node/certificates/client-2026.pem etc/systemd/system/origin-node.service usr/local/bin/master-restart \\
+  etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE etc/origin/openvswitch/conf.db etc/cni/net.d/80-openshift-network.conf; do put $file; done
 put etc/origin/node/pods/apiserver.yaml 'spec:
   containers:
   - image: r/cp:v3.11
@@ -61,9 +64,10 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
     mkdtempSync(join(top, "tree-")),
   ];
   mkdirSync(join(top, name), { recursive: true });
-  const names = "etc/origin etc/sysconfig etc/pki srv/audit etc/systemd/system/* usr/local/bin/*";
+  const names =
+    "etc/origin etc/sysconfig etc/pki etc/cni etc/multipath.conf srv/audit etc/systemd/system/* usr/local/bin/*";
   const paths = shell(`${oldMaster}\n${more}\nls -d ${names} 2>/dev/null || :`, tree).trim().split("\n");
-  shell(`tar --sort=name -czf ${archive} packages.txt ${paths.join(" ")}`, tree);
+  shell(`tar --sort=name -czf ${archive} *.txt ${paths.join(" ")}`, tree);
   const entries: ArchiveEntry[] = [];
   await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
   const about = {
@@ -77,16 +81,25 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
 }
 
 /** On a machine that has no file, no package of OpenShift and no image. */
-function seenOn(name: string): Promise<MachineSeen> {
-  const absent = Array.from({ length: 99 }, (_, n) => `${n} absent\n`).join("");
+function seenOn(name: string, hasMultipathConf = false): Promise<MachineSeen> {
+  const own = `file 600 0 0 ${"0".repeat(64)}`;
+  const files = (list: Buffer): string =>
+    [...String(list).matchAll(/(\d+)\0([^\0]*)\0[^\0]*\0/g)]
+      .map(([, n = "", path]) => `${n} ${hasMultipathConf && path === "etc/multipath.conf" ? own : "absent"}\n`)
+      .join("");
   const ask = (_script: string, { stdin }: CommandOptions) =>
-    Promise.resolve({ stdout: stdin ? absent : probed({ packages: "bash-4.2-1.x86_64\n", images: "" }) });
+    Promise.resolve({
+      stdout: stdin ? files(stdin as Buffer) : probed({ packages: "bash-4.2-1.x86_64\n", images: "" }),
+    });
+  const peer = {
+    ask: () => Promise.resolve({ stdout: probed({ daemonsets: ["end\n", 0] }) }),
+  } as unknown as RemoteHost;
   const session = { settings, archive: top } as LookAccess;
-  return lookAtNewMachine(session, { name, ask } as unknown as RemoteHost, masterFacts(probed({})));
+  return lookAtNewMachine(session, { name, ask } as unknown as RemoteHost, masterFacts(probed({})), [peer]);
 }
 
-async function archiveFor(name: string): Promise<MasterArchive> {
-  const { archive } = await seenOn(name);
+async function archiveFor(name: string, hasMultipathConf = false): Promise<MasterArchive> {
+  const { archive } = await seenOn(name, hasMultipathConf);
   return "unknown" in archive ? assert.fail(archive.unknown) : archive;
 }
 
@@ -118,6 +131,22 @@ describe("the archive", () => {
       passedOver.join(),
       /^the manifest of \S+d-2025\S+ is missing or damaged,\S+d-2999\S+ is dated in the future$/,
     );
+  });
+
+  it("of an earlier release works, and a note lists what it did not save", async () => {
+    await archived("e", 2024);
+    assert.match(
+      String((await archiveFor("e")).notes),
+      /lacks \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned: /,
+    );
+  });
+
+  it("does not replace the machine's own multipath.conf", async () => {
+    await archived("f", 2024, "put etc/multipath.conf; put absent.txt '/etc/firewalld\n/etc/tuned'");
+    const [without, withOwn] = [await archiveFor("f"), await archiveFor("f", true)];
+    assert.deepEqual([without.paths.includes("/etc/multipath.conf"), without.notes], [true, []]);
+    assert.ok(!withOwn.paths.includes("/etc/multipath.conf"));
+    assert.match(String(withOwn.notes), /^f keeps its own \/etc\/multipath\.conf/);
   });
 
   const cases: [string, string | undefined, RegExp][] = [
@@ -159,7 +188,7 @@ describe("putting it back", () => {
     return { root, unpack: (id: string) => unpackMaster(host, due, { settings, machine: id, run: "1-a", root }) };
   }
 
-  it("gives modes and links, the manifests disabled, and nothing of the old hardware; twice is the same", async () => {
+  it("gives modes and links, the manifests disabled, and nothing of the old hardware or the SDN; twice is the same", async () => {
     const { root, unpack } = await emptyMachine("b");
     await unpack(machine);
     const first = shell(listing, root);
@@ -179,6 +208,7 @@ describe("putting it back", () => {
         "./etc/origin/node/pods/disabled/apiserver.yaml",
         "./etc/origin/node/pods/disabled/etcd.yaml",
         "./etc/pki/ca-trust/source/anchors/a.crt",
+        "./etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE",
         "./etc/sysconfig/docker",
         "./etc/sysconfig/docker.before-restore-1-a 600 1",
         "./etc/systemd/system/origin-node.service",
@@ -199,12 +229,39 @@ describe("putting it back", () => {
   });
 });
 
+describe("credentials", () => {
+  const place = (links: string, path: string) => {
+    const root = mkdtempSync(join(top, "root-"));
+    shell(links, root);
+    const entry: ArchiveEntry = { path, type: "file", mode: "0600", uid: 0, gid: 0, size: 0 };
+    const host = connections.host({ name: "atomic", address: "127.0.0.1" });
+    return placeOnHost(host, [{ entry, bytes: Buffer.alloc(0) }], root);
+  };
+
+  it("follow Atomic Host's link from /root", async () => {
+    const { differences } = await place("mkdir -p var/roothome/.kube; ln -s var/roothome root", "root/.kube/config");
+    assert.deepEqual(
+      differences.map(({ entry, state }) => [entry.path, state]),
+      [["var/roothome/.kube/config", "new"]],
+    );
+  });
+
+  it("do not follow a link that a user may have made", () =>
+    assert.rejects(
+      place("mkdir -p home/u etc; ln -s ../../etc home/u/.kube", "home/u/.kube/config"),
+      /through a link/,
+    ));
+});
+
 describe("packages and images", () => {
   const lacksOn = (tools: string, listed: string) =>
-    machineLacks(shell(`${tools}\n${machineProbe(["r/a:1", "r/b:1"]).replaceAll("timeout 20 ", "")}`), listed, [
-      "r/a:1",
-      "r/b:1",
-    ]);
+    parseMissing(
+      shell(
+        `${tools}\n${machineProbe(["r/a:1", "r/b:1"], "r/pod:1").replace("/etc/crio/", "").replaceAll("timeout 20 ", "")}`,
+      ),
+      listed,
+      ["r/a:1", "r/b:1"],
+    );
 
   it("OpenShift's in the same version, what it calls in any; the rest is only told", () => {
     const tools = `rpm() { printf '%s\\n' atomic-openshift-node-3.11.43-1.git.0.el7.x86_64 docker-1.13.1-209.el7.x86_64; }
@@ -213,20 +270,21 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
       "atomic-openshift-node-3.11.784-1.git.0.el7.x86_64\r\ndocker-1.13.1-75.el7.x86_64\nflannel-0.7.1-4.el7.x86_64\nkernel-3.10.0-1.el7.x86_64\nkernel-3.10.0-2.el7.x86_64\n$(reboot)-1-1\n";
     assert.deepEqual(lacksOn(tools, listed), {
       packages: "yum install atomic-openshift-node-3.11.784-1.git.0.el7.x86_64 flannel",
-      images: ["docker pull r/b:1"],
+      tool: "docker",
+      images: ["r/b:1", "r/pod:1"],
       otherPackages: ["kernel"],
     });
   });
 
   it("cri-o is asked where it runs, and dpkg where rpm has nothing", () => {
-    const { packages, images } = lacksOn(
-      `rpm() { :; }; crictl() { [ "$2" = r/b:1 ]; }; systemctl() { :; }`,
+    const { packages, tool, images } = lacksOn(
+      `rpm() { :; }; crictl() { [ "$2" = r/b:1 ]; }; systemctl() { :; }; echo 'pause_image = "r/pause:1"' >crio.conf`,
       "cri-o\t1.11\ndash\t0.1\n",
     );
-    assert.deepEqual([packages, images], ["apt-get install cri-o", ["crictl pull r/a:1"]]);
+    assert.deepEqual([packages, tool, images], ["apt-get install cri-o", "crictl", ["r/a:1", "r/pause:1"]]);
   });
 
-  it("an answer that was cut off is none", () => assert.throws(() => machineLacks("", "", []), /did not list/));
+  it("an answer that was cut off is none", () => assert.throws(() => parseMissing("", "", []), /did not list/));
 });
 
 it("a port that answers is told from one that is free", async () => {

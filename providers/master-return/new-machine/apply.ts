@@ -1,7 +1,7 @@
 /** Makes an empty machine the master that an archive is of. */
 import { posix } from "node:path";
 import { openingBy } from "../../archive/remote/open-archive.ts";
-import { type StepContext, hostOfChange, permitChange } from "../../change/apply-context.ts";
+import { type StepContext, hostOfChange } from "../../change/apply-context.ts";
 import { afterReturn } from "../../change/returns.ts";
 import type { Step } from "../../change/step.ts";
 import { removeMember } from "../../etcd-membership/apply.ts";
@@ -12,12 +12,11 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { type Restoration, putBackFiles } from "../../restore/apply.ts";
 import { linksList, linksScript } from "../../restore/script.ts";
 import type { Settings } from "../../settings.ts";
-import { sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { archivesOfMaster, packedInTar, readArchivedFiles } from "../look-archives.ts";
 import { entriesToRestore, hasApiManifest, manifestPaths } from "./files.ts";
 import { differencesOn } from "./look.ts";
-import { type FirstStart, losingMember } from "./plan.ts";
+import { losingMember } from "./plan.ts";
 
 export async function putMasterOnMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
   const { session, change } = context;
@@ -76,39 +75,6 @@ export async function unpackMaster(
       differences: seen.differences,
     });
   }
-}
-
-/** Prints what becomes of a connection to each port. */
-export const knockScript = (address: string, ports: readonly number[]): string =>
-  sh`for port in ${ports.map(String)}; do
-  said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1) && said=open
-  case $said in open) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
-done`;
-
-/** A member that the others cannot reach would count against the quorum: the way is proved before etcd is touched. */
-export async function prepareFirstStart(
-  context: StepContext,
-  name: string,
-  { commands, from, ports }: FirstStart,
-): Promise<void> {
-  const script = ["set -e", "exec 2>&1", ...commands].join("\n");
-  await hostOfChange(context, name).run(script, { what: "making it read its new files", deadline: 600 });
-  const address = returningHosts(context.change)[name]?.address ?? name;
-  const options = { what: `trying the ports of ${name}`, deadline: 60 };
-  const answers = (await hostOfChange(context, from).ask(knockScript(address, ports), options)).stdout.split("\n");
-  const open = ports.filter((port) => answers.includes(`${port} open`));
-  if (open.length > 0)
-    throw new Refusal(
-      "return-occupied",
-      `${from} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
-    );
-  const shut = ports.filter((port) => !answers.includes(`${port} free`));
-  if (shut.length > 0)
-    throw new Refusal(
-      "return-firewall",
-      `${from} does not get through to ${name} (${address}) on port ${shut.join(", ")}: open that in its firewall, then \`pulumi up\``,
-    );
-  await permitChange(context);
 }
 
 export const takeOutUntilReady = (context: StepContext, { balancers, node }: Step<"take-out">): Promise<void> =>

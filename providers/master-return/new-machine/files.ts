@@ -1,6 +1,6 @@
 /** Which files of a master's archive a new machine gets, and what its facts are once it has them. */
 import { type ArchiveEntry, serialFiles, withoutSelfLinks } from "../../archive/archive-entries.ts";
-import { installedPaths } from "../../archive/archive-script.ts";
+import { installedPaths, optionalSettingPaths } from "../../archive/archive-script.ts";
 import { authorityPlaces } from "../../archive/archived-authority.ts";
 import { mapValues } from "../../collections.ts";
 import type { FileFacts } from "../../openshift/host/facts.ts";
@@ -18,10 +18,12 @@ export const hasApiManifest = (paths: readonly string[]): boolean =>
 
 const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`;
 export const packagesPath = "/packages.txt";
+const absentPath = "/absent.txt";
 
 /** The files by which an archive is judged. */
 export const judgedPaths: readonly string[] = [
   ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packagesPath],
+  absentPath,
   ...manifestPaths,
   ...certificatePaths,
   ...nodeServiceUnits.map(unitPath),
@@ -32,6 +34,8 @@ export const judgedPaths: readonly string[] = [
 const masterOwnPaths: readonly string[] = [
   ...["/etc/origin", "/etc/etcd", "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
   ...[...nodeServiceUnits, "docker", "docker-network", "flanneld", "iptables"].map((name) => `/etc/sysconfig/${name}`),
+  // the sync pod takes the Node's name from it
+  "/etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE",
   "/etc/pki/ca-trust/source/anchors",
   // the kubelet's log-ins at registries
   "/var/lib/origin/.docker",
@@ -57,6 +61,12 @@ export function pathsToRestore(entries: readonly ArchiveEntry[], texts: Archived
   const archived = new Set(entries.map(({ path }) => `/${path}`));
   const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineOwnPaths.includes(path));
   return [...masterOwnPaths, ...pathsBeyond(masterOwnPaths, mounted)].filter((path) => archived.has(path));
+}
+
+/** Settings that the old machine may have had: the backup neither saved them nor listed them as absent. */
+export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
+  const known = new Set([...entries.map(({ path }) => `/${path}`), ...(texts.get(absentPath)?.text.split("\n") ?? [])]);
+  return optionalSettingPaths.filter((path) => !known.has(path));
 }
 
 /** Why no master can be made of this archive; undefined if one can. */

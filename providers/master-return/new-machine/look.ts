@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import type { ArchiveEntry } from "../../archive/archive-entries.ts";
 import type { ProbeContext } from "../../lifecycle/probes.ts";
-import { fileFromBytes, isReachable } from "../../openshift/host/facts.ts";
+import { fileFromBytes } from "../../openshift/host/facts.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { imagesOf } from "../../openshift/master/pod-mounts.ts";
-import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
 import { lookAtFiles } from "../../restore/apply.ts";
 import { type FileDifference, compareFiles } from "../../restore/compare.ts";
 import { Refusal, messageOf } from "../../text/refusal.ts";
@@ -22,14 +22,19 @@ import {
   manifestsIn,
   packagesPath,
   pathsToRestore,
+  unsavedSettings,
 } from "./files.ts";
-import { machineLacks, machineProbe } from "./needs.ts";
+import { collectLacks } from "./look-needs.ts";
 
-/** Never throws. */
+/** A machine that has its own may boot from a SAN by it. openshift-ansible does not replace the file either. */
+const multipathConf = "/etc/multipath.conf";
+
+/** Never throws. @param peers the remaining masters that answer */
 export async function lookAtNewMachine(
   session: ProbeContext,
   host: RemoteHost,
   facts: MasterFacts,
+  peers: readonly RemoteHost[],
 ): Promise<MachineSeen> {
   try {
     const { backup, files, passedOver } = await newestWholeArchive(session, host.name);
@@ -37,15 +42,26 @@ export async function lookAtNewMachine(
     const texts = new Map(files.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]));
     const flaw = flawOfArchive(entries, texts);
     if (flaw !== undefined) return { archive: { unknown: `its newest archive, ${archive}, ${flaw}` }, facts };
-    const paths = pathsToRestore(entries, texts);
-    await differencesOn(host, entriesToRestore(entries, paths));
-    const images = imagesOf(manifestsIn(texts));
-    const question = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
-    const lacks = await askHost(host, machineProbe(images), question, (stdout) =>
-      machineLacks(stdout, texts.get(packagesPath)?.text ?? "", images),
+    const all = pathsToRestore(entries, texts);
+    const { differences } = await differencesOn(host, entriesToRestore(entries, all));
+    const keepsMultipath = differences.some(
+      ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
     );
-    if (!isReachable(lacks)) return { archive: { unknown: lacks.unreachable }, facts };
-    return { archive: { archive, takenAt, paths, passedOver, lacks }, facts: factsOnceRestored(facts, entries, texts) };
+    const paths = all.filter((path) => path !== multipathConf || !keepsMultipath);
+    const { lacks, notes } = await collectLacks(host, peers, {
+      packages: texts.get(packagesPath)?.text ?? "",
+      images: imagesOf(manifestsIn(texts)),
+    });
+    const unsaved = unsavedSettings(entries, texts);
+    if (unsaved.length > 0)
+      notes.push(
+        `the archive of ${host.name} is from an earlier release, and lacks ${unsaved.join(", ")}: before \`up\`, copy those that another master has`,
+      );
+    if (keepsMultipath) notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the archive's`);
+    return {
+      archive: { archive, takenAt, paths, passedOver, lacks, notes },
+      facts: factsOnceRestored(facts, entries, texts),
+    };
   } catch (error) {
     return { archive: { unknown: messageOf(error) }, facts };
   }

@@ -3,13 +3,22 @@ import { answerParts, scriptInParts } from "../../openshift/host/framed-answers.
 import { partLines, partWord } from "../../openshift/host/facts.ts";
 import { sh } from "../../text/quote.ts";
 import { Refusal } from "../../text/refusal.ts";
+import { type ImageTool, imageShell, isImageName } from "./images.ts";
 
 export interface MachineLacks {
   /** The commands that bring what it needs. */
   readonly packages: string | undefined;
   readonly images: readonly string[];
+  /** Missing images that are pulled by their tag, since no remaining master knows a digest. */
+  readonly withoutDigest?: readonly string[];
   /** Names of the other packages that the old machine had. */
   readonly otherPackages: readonly string[];
+}
+
+interface MissingSoftware extends Pick<MachineLacks, "packages" | "otherPackages"> {
+  readonly tool: ImageTool;
+  /** Names, not commands. */
+  readonly images: readonly string[];
 }
 
 /** These must have the version of the old machine. */
@@ -18,17 +27,22 @@ const ofOpenShift = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|s
 const calledPackages = new Set([
   ...["docker", "cri-o", "cri-tools", "containerd", "conntrack", "conntrack-tools", "dnsmasq", "flannel"],
   ...["iptables-services", "ceph-common", "glusterfs-fuse", "iscsi-initiator-utils", "nfs-utils"],
+  ...["device-mapper-multipath", "tuned"],
 ]);
 
-/** Lists the packages as a backup does, and the images that are there. Reads only. */
-export const machineProbe = (images: readonly string[]): string =>
-  scriptInParts(sh`rpms=$(rpm -qa 2>/dev/null)
+/**
+ * Lists the packages as a backup does, and the images that are there. Reads only.
+ * @param pod the kubelet's image for pod sandboxes; CRI-O ignores it, and uses the one in its own configuration
+ */
+export const machineProbe = (images: readonly string[], pod = ""): string =>
+  scriptInParts(`rpms=$(rpm -qa 2>/dev/null)
 if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
-if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
-  value runtime crictl; has() { timeout 20 crictl inspecti "$1"; }
-else value runtime docker; has() { timeout 20 docker inspect --type=image "$1"; }; fi
-there() { for image; do ! has "$image" >/dev/null 2>&1 || echo "$image"; done; }
-part images there ${images}`);
+${imageShell}
+${sh`sandbox=${pod}; set -- ${images}`}
+[ $runtime = docker ] || sandbox=$(sed -n 's/^ *pause_image *= *"\\(.*\\)".*/\\1/p' /etc/crio/crio.conf 2>/dev/null | tail -n 1)
+value runtime $runtime; value sandbox "$sandbox"
+there() { for image; do [ -z "$image" ] || ! inspect "$image" >/dev/null 2>&1 || echo "$image"; done; }
+part images there "$@" "$sandbox"`);
 
 interface InstalledPackage {
   readonly name: string;
@@ -51,7 +65,7 @@ const packagesIn = (lines: readonly string[]): InstalledPackage[] =>
  * @param listed packages.txt of the archive
  * @throws Refusal when the answer to `machineProbe` is not whole
  */
-export function machineLacks(stdout: string, listed: string, images: readonly string[]): MachineLacks {
+export function parseMissing(stdout: string, listed: string, images: readonly string[]): MissingSoftware {
   const parts = answerParts(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");
   const there = new Set(packagesIn(partLines(parts.get("packages"))).flatMap(({ name, exact }) => [name, exact]));
@@ -59,12 +73,11 @@ export function machineLacks(stdout: string, listed: string, images: readonly st
   const missing = packagesIn(listed.split("\n")).filter((entry) => !there.has(wanted(entry)));
   const isNeeded = ({ name }: InstalledPackage): boolean => ofOpenShift.test(name) || calledPackages.has(name);
   const needed = missing.filter(isNeeded);
-  const runtime = partWord(parts.get("runtime")) === "crictl" ? "crictl" : "docker";
+  const sandbox = partLines(parts.get("sandbox")).filter(isImageName).slice(0, 1);
   return {
     packages: needed[0] && sh`${needed[0].installer} install ${[...new Set(needed.map(wanted))]}`,
-    images: images
-      .filter((image) => !partLines(parts.get("images")).includes(image))
-      .map((image) => sh`${runtime} pull ${image}`),
+    tool: partWord(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
+    images: [...new Set([...images, ...sandbox])].filter((image) => !partLines(parts.get("images")).includes(image)),
     otherPackages: [...new Set(missing.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
   };
 }

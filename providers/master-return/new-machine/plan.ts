@@ -8,12 +8,12 @@ import { poolsToLeave } from "../../load-balancer-pool/plan-in.ts";
 import { describeTakeOut } from "../../load-balancer-pool/plan.ts";
 import type { HostIdentity } from "../../openshift/host/addresses.ts";
 import { withLeaving, withReturning, withStaying } from "../../openshift/host/change-edits.ts";
-import { returningHosts, returningMasters, stayingHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
-import { ifKnown, ifReachable, isReachable } from "../../openshift/host/facts.ts";
-import { hostApiPort, identityOf } from "../../openshift/host/identity.ts";
-import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
-import { asMembers, hasRole } from "../../openshift/host/roles.ts";
-import type { MasterFacts } from "../../openshift/master/facts.ts";
+import { returningHosts, returningMasters, stayingHosts } from "../../openshift/host/change-hosts.ts";
+import { ifKnown, isReachable } from "../../openshift/host/facts.ts";
+import { identityOf } from "../../openshift/host/identity.ts";
+import { masterPaths } from "../../openshift/host/paths.ts";
+import { asMembers } from "../../openshift/host/roles.ts";
+import { sdnStateFiles } from "../../restore/sdn-files.ts";
 import { sh } from "../../text/quote.ts";
 import type { MasterArchive } from "../facts.ts";
 
@@ -34,6 +34,7 @@ export function restoreSteps(host: string, world: World): Step[] {
   const due = archiveDue(host, world);
   if (due === undefined) return [];
   const { archive, paths, takenAt } = due;
+  const excluded = sdnStateFiles.map((path) => sh`--exclude=${path.slice(1)}`).join(" ");
   return [
     {
       do: "restore-master",
@@ -41,7 +42,7 @@ export function restoreSteps(host: string, world: World): Step[] {
       archive,
       paths,
       title: `put the master's files on the empty machine, from ${archive}, taken ${takenAt}; read back`,
-      commands: [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`],
+      commands: [`tar -xpf - ${excluded} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
       notes: [
         `with owners, modes, links and SELinux labels; a file that is there is kept beside the new one, and the manifests go to ${masterPaths.disabled}`,
       ],
@@ -55,41 +56,6 @@ export function takeOutSteps(host: string, world: World, change: Change): Step[]
   const title = `out of ${balancers.join(", ")} until its API is ready`;
   const commands = balancers.map((name) => `${name}: ${describeTakeOut(world, name, host, afterReturn(change))}`);
   return [{ do: "take-out", host, node: identityOf(host, change), balancers, title, commands }];
-}
-
-/** What is done on a new machine before its node service starts. */
-export interface FirstStart {
-  /** They make it read the files that it has got. */
-  readonly commands: readonly string[];
-  /** A master that must be able to reach these ports. */
-  readonly from: string;
-  readonly ports: readonly number[];
-}
-
-/** Undefined once a static pod may run there: a restart of docker would end it. */
-export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
-  if (
-    returningHosts(change)[name]?.anew !== true ||
-    facts.pods.some((manifest) => staticPodManifests.includes(manifest))
-  )
-    return undefined;
-  const [from = ""] = stayingMasters(change);
-  const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
-  const ifRunning = (unit: string): string => `! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
-  return {
-    commands: [
-      "systemctl daemon-reload",
-      "! command -v update-ca-trust || update-ca-trust extract",
-      ...["iptables.service", "dnsmasq.service"].map(ifRunning),
-      ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
-      ifRunning("docker.service"),
-    ],
-    from,
-    ports: [
-      hostApiPort(identityOf(name, change)),
-      ...(hasRole(returningHosts(change), name, "etcd") ? [2379, 2380] : []),
-    ],
-  };
 }
 
 /** The old machine's member, while etcd lists it. */

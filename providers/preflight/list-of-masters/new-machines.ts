@@ -76,11 +76,15 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
   const member = { refusals: isJudged ? etcdRefusals(world, losingMember(name, change)) : [] };
   const archive = archiveDue(name, world);
   if (archive === undefined) return member;
-  const { packages, images, otherPackages } = archive.lacks;
-  const lacking = (what: string, commands: readonly string[]): Refusal[] => {
-    const text = `the new ${name} lacks ${what}, and nothing is installed by this program; run there: ${commands.map((command) => `\`${escapeControls(command)}\``).join(", ")}`;
+  const { packages, images, withoutDigest = [], otherPackages } = archive.lacks;
+  const lacking = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
+    const text = `the new ${name} lacks ${what}, and nothing is installed by this program; run there: ${commands.map((command) => `\`${escapeControls(command)}\``).join(", ")}${remark}`;
     return commands.length === 0 ? [] : [new Refusal("return-not-installed", text, { about: `${name} ${what}` })];
   };
+  const byTag =
+    withoutDigest.length === 0
+      ? ""
+      : `. No other master knows a digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may have moved: prefer a copy of another master's image`;
   const alive = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
   const holdsAuthority = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
   return joinJudgements([
@@ -89,7 +93,7 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
       refusals: [
         ...refuseOtherName(name, world, change),
         ...lacking("packages of the old one", packages === undefined ? [] : [packages]),
-        ...lacking("the images of its static pods", images),
+        ...lacking("images that a master needs", images, byTag),
       ],
       passing:
         clusterTraceOf(name, world, change).node?.ready === true
@@ -98,14 +102,12 @@ export function judgeNewMachine(name: string, world: World, change: Change): Par
       notes: [
         `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsAuthority ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,
         ...archive.passedOver.map((why) => `a newer archive of ${name} is passed over: ${escapeControls(why)}`),
+        ...(archive.notes ?? []).map((note) => escapeControls(note)),
         ...(otherPackages.length === 0
           ? []
           : [
               `the old ${name} had ${countedNoun(otherPackages.length, "more package")}: ${firstOfList(otherPackages, 5)}; packages.txt of its archive lists all`,
             ]),
-      ],
-      left: [
-        `on ${name}: its SELinux booleans, root's kubeconfig, and a reboot when it suits, which puts its settings of NetworkManager and sysctl in force (docs/replace.md)`,
       ],
     },
   ]);

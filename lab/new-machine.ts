@@ -8,6 +8,7 @@ import { askKubectl } from "./health.ts";
 import { removeOneHost, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
 import { labApiPort } from "./shapes.ts";
 import { knownHostLine, labHostsSoFar, labKindOf, savedOptions, stackFiles } from "./stack.ts";
+import { readStandIn } from "./stand-ins.ts";
 
 export interface FreshLabMachine {
   readonly machineId: string;
@@ -44,17 +45,6 @@ FLANNEL_ETCD_PREFIX="/atomic.io/network"
 #FLANNEL_OPTIONS=""
 `;
 
-const dockerStandIn = `#!/bin/sh
-# The lab's docker: tells whether an image is there, and pulls the only one that the lab has.
-case "$#:$1:$2" in
-  3:inspect:--type=image)
-    ctr -n k8s.io images ls -q | grep -qFx -- "$3" || { echo "Error: No such image: $3" >&2; exit 1; } ;;
-  2:pull:localhost/lab/pod:v1) exec ctr -n k8s.io images import /opt/img/pod.tar ;;
-  2:pull:*) echo "Error: image $2 not found" >&2; exit 1 ;;
-  *) echo "docker (lab): only 'inspect --type=image IMAGE' and 'pull IMAGE' are here, got: $*" >&2; exit 1 ;;
-esac
-`;
-
 /** @throws Failed when the lab has no such master */
 function addressOfMaster(host: string): string {
   const hosts = labHostsSoFar();
@@ -88,7 +78,7 @@ function keepOnlyPackages(tree: string): void {
   for (const path of [...absentPaths, ...emptyFolders]) rmSync(join(tree, path), { recursive: true, force: true });
   for (const path of emptyFolders) mkdirSync(join(tree, path));
   writeFileSync(join(tree, "etc/sysconfig/flanneld"), packagedFlanneld);
-  writeFileSync(join(tree, "usr/local/bin/docker"), dockerStandIn, { mode: 0o755 });
+  writeFileSync(join(tree, "usr/local/bin/docker"), readStandIn("docker"), { mode: 0o755 });
   // the node service would import the image by itself, and so hide that nobody pulled it
   const beforeNode = join(tree, "usr/local/sbin/lab-node-pre");
   writeFileSync(beforeNode, readFileSync(beforeNode, "utf8").replace(/^.* images import .*\n/m, ""));

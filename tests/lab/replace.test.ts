@@ -1,9 +1,13 @@
-/** Of three masters the first dies and is back on an empty machine; then one that was scaled up replaces another. */
+/**
+ * Of three masters the first dies and is back on an empty machine; then one that was scaled up replaces another, which
+ * returns. The hosts have the lab's stand-ins for the SDN, firewalld, SELinux and NetworkManager.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
 import { loseMachine, newMachineFor } from "../../lab/new-machine.ts";
 import { scaleUpMaster } from "../../lab/scale-up.ts";
+import { addHostServices, addHostSettings, addSdn, delaySdn } from "../../lab/stand-ins.ts";
 import { assertMembers, assertNothingToDo, besideClients, refusedPreview, upAsPlanned } from "./members.ts";
 import {
   assertSavedWithoutVolume,
@@ -12,7 +16,6 @@ import {
   furnish,
   machineRisk,
   masterFilesOn,
-  pullImageOn,
 } from "./replacements.ts";
 import { apiProcessesOn, assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, memberIdsByHost, onlyWithAll, runScriptOn } from "./stack.ts";
@@ -22,9 +25,16 @@ const others = [...stay, "lb-0", "lb-1", "node-0"];
 let stack: TestStack;
 let own = "";
 
+const outputOn = async (host: string, script: string): Promise<string> => (await runScriptOn(host, script)).output;
+
+/** Longer than etcd takes to join, so that an API which did not wait would be on first. */
+const sdnSeconds = 40;
+
 test("a new machine gets nothing until its host key and its id are confirmed, and it has the images", async () => {
   await resetLab({ masters: 3 });
   await furnish("master-0");
+  await addSdn(["master-0", ...stay]);
+  for (const host of ["master-0", ...stay]) await addHostSettings(host, [8443, 2379, 2380, 10250, 8444]);
   stack = await TestStack.create("replace", 3);
   assertSucceeded(await stack.up());
   await assertSavedWithoutVolume("master-0", stack);
@@ -32,20 +42,32 @@ test("a new machine gets nothing until its host key and its id are confirmed, an
 
   await loseMachine("master-0");
   const { machineId, trustHostKey } = await newMachineFor("master-0");
+  await addHostServices("master-0");
   assert.match(await refusedPreview(stack), /master-0\S+ cannot be reached.* its host key is not the one in /);
   trustHostKey();
   const risk = machineRisk("master-0", machineId);
   assert.match(await refusedPreview(stack), new RegExp(`is an empty machine.* acknowledge \`${risk}\``));
-  assert.match(await refusedPreview(stack.acknowledge(risk)), /run there: `docker pull localhost\/lab\/pod:v1`/);
+  const refusal = await refusedPreview(stack.acknowledge(risk));
+  const pulls = [...new Set(refusal.match(/docker pull \S+@sha256:\w{64} && docker tag \S+ [^`]+/g))];
+  assert.deepEqual(
+    pulls.map((command) => command.split(" ").at(-1)),
+    ["pod", "node", "sandbox"].map((name) => `localhost/lab/${name}:v1`),
+    refusal.slice(-3000),
+  );
   assert.equal((await runScriptOn("master-0", "ls -d /etc/origin /backup 2>/dev/null")).output, "");
-  await pullImageOn("master-0");
+  for (const command of pulls) assertSucceeded(await runScriptOn("master-0", command));
 });
 
 test("the first master is back from its archive in one run; the others' files and APIs are as they were", async () => {
   const [files, apis] = [await editedFilesOn(others), await apiProcessesOn(stay)];
   const lost = (await memberIdsByHost("master-1")).get("master-0");
+  await delaySdn("master-0", sdnSeconds);
+  assertSucceeded(await runScriptOn("master-0", "mkdir /root/.kube; echo another cluster >/root/.kube/config"));
   await besideClients("the first master comes back on a new machine", stay, async () => {
-    const { plan } = await upAsPlanned(stack, others);
+    const { plan, ran } = await upAsPlanned(stack, others);
+    const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is back: ")).replace(/\s+/g, " ");
+    assert.match(end, / notes master-1\S+ cannot reach port 8053 of master-0\S+: open it in the firewall/);
+    assert.doesNotMatch(end, /port 10250|port 8444|resolves on|did not start|setsebool/);
     assert.equal(plan.title, "Bring back master-0.example.com (192.168.55.8) on a new machine, from its archive");
     assert.deepEqual(
       plan.parts.map(({ what }) => what),
@@ -66,8 +88,23 @@ test("the first master is back from its archive in one run; the others' files an
   await assertNothingToDo(stack);
 });
 
+test("it needs no reboot, and its API has started only after its network", async () => {
+  assert.equal(await outputOn("master-0", "cat /run/lab-sdn/log"), "the node service starts\nthe network works\n");
+  const script = `cat /etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE /proc/sys/net/ipv4/ip_forward /root/.kube/config.~1~
+cmp /root/.kube/config /etc/origin/master/admin.kubeconfig
+for name in container_manage_cgroup virt_use_nfs virt_use_fusefs; do getsebool $name; done
+for unit in tuned iscsid multipathd; do echo $unit $(systemctl is-active $unit) $(systemctl is-enabled $unit); done
+getent hosts kubernetes.default.svc.cluster.local | cut -d ' ' -f 1`;
+  assert.deepEqual((await outputOn("master-0", script)).trim().split("\n"), [
+    ...["master-0.example.com", "1", "another cluster"],
+    ...["container_manage_cgroup --> on", "virt_use_nfs --> on", "virt_use_fusefs --> on"],
+    ...["tuned active enabled", "iscsid active enabled", "multipathd active enabled", "172.30.0.1"],
+  ]);
+});
+
 test("one run adopts a master that was scaled up, completes it, and retires another", onlyWithAll, async () => {
   const added = await scaleUpMaster();
+  await addSdn([added]);
   const after = ["master-0", "master-2", added];
   declareMaster(stack, added).drop("master-1").acknowledge();
   await besideClients("one master replaces another", after, async () => {
@@ -78,4 +115,15 @@ test("one run adopts a master that was scaled up, completes it, and retires anot
   await assertMembers(after, after);
   await assertServing(after);
   await assertNothingToDo(stack);
+});
+
+test("the retired master returns without its stale CNI file, and waits for its network", onlyWithAll, async () => {
+  assertSucceeded(await runScriptOn("master-1", "test -s /etc/cni/net.d/80-openshift-network.conf"));
+  await delaySdn("master-1", sdnSeconds);
+  assertSucceeded(await declareMaster(stack, "master-1").up());
+  await assertBack("master-1", stack);
+  assert.equal(
+    await outputOn("master-1", "cat /run/lab-sdn/log"),
+    "/etc/origin/openvswitch/conf.db\nthe node service starts\nthe network works\n",
+  );
 });

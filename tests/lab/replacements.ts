@@ -30,10 +30,10 @@ export async function assertSavedWithoutVolume(host: string, stack: TestStack): 
   assert.doesNotMatch(names, /openshift\.local\.volumes/);
 }
 
-/** Type, mode, owner, links and content of what makes it a master, without what a return edits or keeps. */
+/** Type, mode, owner, links and content of what makes it a master, without what a return edits, keeps or omits. */
 export async function masterFilesOn(host: string): Promise<string> {
   const script = `find /etc/origin /etc/etcd /usr/local/bin/master-exec /etc/systemd/system/origin-node.service \\
-  ! -name etcd.conf ! -name '*.before-*' ! -name disabled \\( -type f -printf '%p %m %U:%G %n ' -execdir sha256sum {} \\; \\
+  ! -name etcd.conf ! -name '*.before-*' ! -name disabled ! -name conf.db \\( -type f -printf '%p %m %U:%G %n ' -execdir sha256sum {} \\; \\
   -o -printf '%p %y %m %U:%G %l\\n' \\) | sort`;
   const { output } = await runScriptOn(host, script);
   assert.match(output, /kubelet-client-current\.pem l /);
@@ -43,15 +43,11 @@ export async function masterFilesOn(host: string): Promise<string> {
 export const machineRisk = (host: string, id: string): string =>
   `machine-changed:${qualifiedName(host)}:${id.slice(0, 12)}`;
 
-export async function pullImageOn(host: string): Promise<void> {
-  assertSucceeded(await runScriptOn(host, "docker pull localhost/lab/pod:v1"));
-}
-
 /** An empty machine that is trusted and lacks nothing. @returns the risk that confirms it */
 export async function readyMachineFor(host: string): Promise<string> {
   const { machineId, trustHostKey } = await newMachineFor(host);
   trustHostKey();
-  await pullImageOn(host);
+  assertSucceeded(await runScriptOn(host, "docker pull localhost/lab/pod:v1"));
   return machineRisk(host, machineId);
 }
 

@@ -1,0 +1,73 @@
+/** Gives running hosts of the lab stand-ins for OpenShift SDN, firewalld, SELinux, NetworkManager and other services. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { runInHost, untilLabHas } from "./hosts.ts";
+
+export const readStandIn = (name: string): string => readFileSync(join(import.meta.dirname, "stand-ins", name), "utf8");
+
+const installProgram = (host: string, name: string): Promise<string> =>
+  runInHost(host, 'printf %s "$2" >"/usr/local/bin/$1"; chmod 755 "/usr/local/bin/$1"', name, readStandIn(name));
+
+/** The time of master-config.yaml is kept, so that its API does not count as outdated. */
+const sdnHostScript = `for name in node sandbox; do ctr -n k8s.io images tag --force localhost/lab/pod:v1 localhost/lab/$name:v1; done
+config=/etc/origin/master/master-config.yaml time=$(stat -c %y /etc/origin/master/master-config.yaml)
+sed -i 's|networkPluginName: cni|networkPluginName: redhat/openshift-ovs-subnet|' $config; touch -d "$time" $config
+mkdir -p /etc/origin/openvswitch; echo bridges >/etc/origin/openvswitch/conf.db
+cd /etc/systemd/system; mkdir -p origin-node.service.d
+sed -i 's|--v=1$|--pod-infra-container-image=localhost/lab/sandbox:v1 &|' origin-node.service
+cat >origin-node.service.d/lab-sdn.conf <<'X'
+[Service]
+ExecStartPre=/bin/sh -c 'mkdir -p /run/lab-sdn; { ls /etc/cni/net.d/80-* /etc/origin/openvswitch/*; echo the node service starts; } >>/run/lab-sdn/log'
+X
+systemctl daemon-reload; systemctl restart origin-node`;
+
+/** These masters get the SDN, and a docker that knows their images' digests. Returns when their networks work. */
+export async function addSdn(masters: readonly [string, ...string[]]): Promise<void> {
+  await Promise.all(
+    masters.map(async (host) => {
+      await installProgram(host, "docker");
+      await runInHost(host, sdnHostScript);
+    }),
+  );
+  await runInHost(masters[0], 'printf %s "$1" | oc apply -f -', readStandIn("sdn.yaml"));
+  for (const host of masters)
+    await untilLabHas(`the SDN works on ${host}`, async () => {
+      await runInHost(host, "test -s /etc/cni/net.d/80-openshift-network.conf");
+      return true;
+    });
+}
+
+/** The host's next `sdn` pod takes so many seconds to set up its network. Its log begins again. */
+export async function delaySdn(host: string, seconds: number): Promise<void> {
+  await runInHost(host, 'mkdir -p /run/lab-sdn; echo "$1" >/run/lab-sdn/delay; : >/run/lab-sdn/log', String(seconds));
+}
+
+const servicesScript = `for name in selinuxenabled getsebool setsebool restorecon; do ln -s sebool /usr/local/bin/$name; done
+unit() { printf '[Service]\\nType=oneshot\\nRemainAfterExit=yes\\nExecStart=%s\\nExecStop=%s\\n[Install]\\nWantedBy=multi-user.target\\n' "$2" "$3" >"/lib/systemd/system/$1.service"; }
+unit firewalld '/usr/local/bin/firewall-cmd --reload' /bin/true
+unit NetworkManager '/usr/local/bin/lab-network-manager start' '/usr/local/bin/lab-network-manager stop'
+for name in tuned iscsid multipathd; do unit $name /bin/true /bin/true; done
+systemctl daemon-reload; systemctl start firewalld NetworkManager
+sysctl -qw net.ipv4.ip_forward=0`;
+
+/** A new machine gets these services as their packages leave them. Its firewall blocks all of a master's ports. */
+export async function addHostServices(host: string): Promise<void> {
+  for (const name of ["firewall-cmd", "sebool", "lab-network-manager"]) await installProgram(host, name);
+  await runInHost(host, servicesScript);
+}
+
+/** The lab has no DNS server, so the dispatcher's script makes the cluster's name resolve through /etc/hosts. */
+const settingsScript = `put() { mkdir -p "$(dirname "$1")"; printf '%s\\n' "\${@:2}" >"$1"; }
+put /etc/firewalld/zones/public.xml '<zone>' "$(printf '<port protocol="tcp" port="%s"/>' "$@")" '</zone>'
+put /etc/sysctl.d/99-openshift.conf net.ipv4.ip_forward=1
+put /etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE "$(hostname)"
+put /etc/multipath.conf 'defaults {' '}'
+put /etc/tuned/openshift/tuned.conf '[main]'
+script=/etc/NetworkManager/dispatcher.d/99-origin-dns.sh
+put $script '#!/bin/sh' 'grep -q cluster.local /etc/hosts || echo 172.30.0.1 kubernetes.default.svc.cluster.local >>/etc/hosts'
+chmod 755 $script; $script eth0 up`;
+
+/** A master gets the files that openshift-ansible writes for those services. @param ports open in its firewall */
+export async function addHostSettings(host: string, ports: readonly number[]): Promise<void> {
+  await runInHost(host, settingsScript, ...ports.map(String));
+}

@@ -87,7 +87,9 @@ export const nodeSteps: SimulatedSteps<
     if (first?.commands.some((command) => command.includes("flanneld")) === true)
       scope.cluster.startService(machine, "flanneld");
     scope.checkpoint();
-    if (!isActive(machine, unit as Unit)) scope.cluster.startService(machine, unit as Unit);
+    const service = machine.services[unit as Unit];
+    if (service !== undefined && isActive(machine, unit as Unit)) service.enabled = true;
+    else scope.cluster.startService(machine, unit as Unit);
   },
   "stop-node-service": (scope, { host, unit }) => scope.cluster.stopService(scope.connect(host), unit as Unit),
   "restart-flannel": (scope, { host }) => scope.cluster.startService(scope.connect(host), "flanneld"),

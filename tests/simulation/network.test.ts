@@ -49,7 +49,9 @@ it("a cluster with flannel neither removes the file nor waits", async () => {
 
 it("a running node service keeps its CNI file", async () => {
   const stack = await returning(true);
-  stack.cluster.machine(m3).services["origin-node"] = { enabled: false, since: stack.cluster.now };
+  const machine = stack.cluster.machine(m3);
+  stack.cluster.startService(machine, "origin-node");
+  machine.services["origin-node"] = { enabled: false, since: stack.cluster.now };
   const { steps } = await quickUp(stack);
   assert.deepEqual(commandsOf(steps), ["systemctl enable origin-node.service", "systemctl start origin-node.service"]);
 });

@@ -1,4 +1,5 @@
 /** What is read on a master to compare it with its peers. The hashes are kept in memory, and never shown or stored. */
+import { imageShell } from "../master-return/new-machine/images.ts";
 import { type Unknown, partText, partWord } from "../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import {
@@ -53,8 +54,7 @@ certificates_of() { only_certificates <"$1"; }
 each_file() { kind=$1 read=$2 n=0; shift 2; for path; do [ ! -f "$path" ] || part "$kind:$n" "$read" "$path"; n=$((n + 1)); done; }
 ${sh`each_file certificate certificates_of ${certificates}
 each_file secret hash_of ${secrets}`}
-if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }
-then inspect() { timeout 20 crictl inspecti "$1"; }; else inspect() { timeout 20 docker inspect --type=image "$1"; }; fi
+${imageShell}
 image_id() { inspect "$1" 2>/dev/null | grep -io '"id": *"[^"]*"' | head -n 1; }
 each_image() { n=0; for image; do part "image:$n" image_id "$image"; n=$((n + 1)); done; }
 ${sh`each_image ${images}`}

@@ -65,7 +65,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
   {
     what: "signs certificates of every Service",
-    rotation: "The masters' certificates",
+    rotation: "OpenShift's CA",
     files: ["/etc/origin/master/service-signer.key"],
   },
   {

@@ -5,6 +5,7 @@ import { sdnNamespace } from "../../openshift/cluster/sdn.ts";
 import { type Unknown, partLines } from "../../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { nodeServiceUnits } from "../../openshift/host/paths.ts";
+import { repositoryOfImage } from "../../openshift/master/pod-mounts.ts";
 import { sh } from "../../text/quote.ts";
 
 export type ImageTool = "docker" | "crictl";
@@ -63,7 +64,7 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
   const parts = answerParts(stdout);
   return new Map(
     images.flatMap((image, at) => {
-      const repository = image.replace(/(?:@.*|:[^/]*)$/, "");
+      const repository = repositoryOfImage(image);
       // docker prefixes a short name with the registry that it came from
       const pinned = partLines(parts.get(String(at))).find(
         (line) =>

@@ -1,7 +1,5 @@
 /** The files that a master-config.yaml refers to, by the item that they belong to. */
-import { posix } from "node:path";
 import { mapValues } from "../collections.ts";
-import { masterPaths } from "../openshift/host/paths.ts";
 import { parseMasterSettings } from "../openshift/master/compare-config.ts";
 import type { FileItemName } from "./items.ts";
 
@@ -34,6 +32,9 @@ function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
 const providerKeys = (keys: string): string[] =>
   keys.split(" ").map((key) => `oauthConfig.identityProviders.provider.${key}`);
 
+/** The API resolves relative paths against the folder of its configuration. */
+const configFolder = "/etc/origin/master";
+
 const apiArguments = "kubernetesMasterConfig.apiServerArguments";
 
 /** For a file that every master has, openshift-ansible's name is taken if the setting is missing. */
@@ -44,8 +45,9 @@ export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
       .filter((name): name is string => typeof name === "string" && /^[^\0\n\p{Surrogate}]{1,1024}$/u.test(name));
-    const folder = posix.dirname(masterPaths.masterConfig);
-    const all = (names.length > 0 ? names : usual).map((name) => posix.resolve(folder, name));
+    const all = (names.length > 0 ? names : usual).map((name) =>
+      name.startsWith("/") ? name : `${configFolder}/${name}`,
+    );
     return [...new Set(all)].slice(0, mostFilesPerSetting);
   };
   const signer = "controllerConfig.serviceServingCert.signer";

@@ -38,7 +38,9 @@ export async function readArchivedContents(
     ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsBeyond(paths, [path]).length === 0;
   const sourcesOf = (some: readonly string[]): Record<string, string> =>
     Object.fromEntries(
-      some.map((path) => [path, resolveLinks(path, entries)] as const).filter(([, to]) => isRestored(to)),
+      some
+        .map((path) => [path, resolveLinks(posix.normalize(path), entries)] as const)
+        .filter(([, to]) => isRestored(to)),
     );
   const [certificates, secrets] = [sourcesOf(wanted.certificates), sourcesOf(wanted.secrets)];
   const { files } = await readArchivedFiles(archive, Object.values({ ...certificates, ...secrets }), settings);

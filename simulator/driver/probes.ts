@@ -127,7 +127,9 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
   hostCertificates: (host) =>
     orUnknown(
       onHost(cluster, host, ({ keys }) => ({
-        certificates: Object.entries(keys.certificates).flatMap(([path, all]) => all.map((one) => ({ ...one, path }))),
+        certificates: Object.entries(keys.certificates).flatMap(([path, all]) =>
+          all.map((each) => ({ ...each, path })),
+        ),
       })),
     ),
 });

@@ -28,7 +28,7 @@ after(() => played.remove());
 
 const context = { settings: changeWithout(3, []).settings } as ProbeContext;
 const nothing: ProfileQuery = { certificates: [], secrets: [], images: [] };
-const [one, two] = [selfSignedPem("one", 5), selfSignedPem("two", 700)];
+const [first, second] = [selfSignedPem("one", 5), selfSignedPem("two", 700)];
 
 async function profileOf(query: Partial<ProfileQuery>, shell?: string): Promise<ProfileFacts> {
   const host = { ask: (script: string) => played.run(script, shell) } as unknown as RemoteHost;
@@ -56,10 +56,10 @@ for (const shell of shells)
     });
 
     it("reads the certificates of a file, and never sends its key", async () => {
-      const torn = one.certificate.replace("-----END CERTIFICATE-----\n", "");
+      const torn = first.certificate.replace("-----END CERTIFICATE-----\n", "");
       const path = played.file(
         "both.pem",
-        one.key + one.certificate + torn + two.key + two.certificate.replaceAll("\n", "\r\n"),
+        first.key + first.certificate + torn + second.key + second.certificate.replaceAll("\n", "\r\n"),
       );
       const { certificates } = await profileOf({ certificates: [path] }, shell);
       assert.deepEqual(
@@ -70,7 +70,7 @@ for (const shell of shells)
       const answer = answerPartsInOrder(stdout)
         .map(([, part]) => partUtf8(part))
         .join("");
-      for (const { key } of [one, two]) assert.ok(!answer.includes(key.split("\n")[1] ?? ""));
+      for (const { key } of [first, second]) assert.ok(!answer.includes(key.split("\n")[1] ?? ""));
     });
   });
 
@@ -108,7 +108,7 @@ it("an answer that breaks off is not quoted", async () => {
 
 it("files that are going to be restored are read from the archive, through its links; the others from the host", async () => {
   const [inArchive, onHost] = ["/etc/origin/master", played.file("own.key", "the host's")];
-  played.file("tree/etc/origin/real/dated.pem", one.key + one.certificate);
+  played.file("tree/etc/origin/real/dated.pem", first.key + first.certificate);
   played.file("tree/etc/origin/master/a.key", "archived\r\n");
   const archive = played.at("m-20260101-000000-abcdef.tar.gz");
   const pack = `ln a.key b.key; ln -s ../real linked; ln -s linked/dated.pem current.pem; ln -s loop loop

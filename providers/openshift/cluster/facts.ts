@@ -65,7 +65,7 @@ export function clusterFacts(stdout: string): ClusterFacts {
     .filter(([name, part]) => part.state !== 0 && name !== "leaders" && name !== "leases")
     .map(([name, part]) => `${name}: ${partInBrief(part)}`)
     .concat(missing);
-  const subsets = rows("endpoints");
+  const subsets = parts.get("endpoints")?.state === 0 ? rows("endpoints") : [];
   const addresses = subsets.map(([hosts = ""]) => hosts).join(" ");
   const ports = subsets.map(([, some = ""]) => some).join(" ");
   return {

@@ -637,6 +637,8 @@ describe("clusterFacts", () => {
     assert.deepEqual(facts.nodes, []);
   });
   it("no endpoints object at all", () => assert.deepEqual(cluster({ endpoints: ["", 0] }).endpoints.addresses, []));
+  it("an error is not a list of addresses", () =>
+    assert.deepEqual(cluster({ endpoints: ["error: You must be logged in\n", 1] }).endpoints.addresses, []));
   it("addresses of every subset", () =>
     assert.deepEqual(
       cluster({ endpoints: ["10.0.0.1 |https=8443 \n10.0.0.2 |https=8443 \n", 0] }).endpoints.addresses,

@@ -19,25 +19,24 @@ async function mustRun(host: string, script: string): Promise<string> {
   return ran.output;
 }
 
-async function copyFromFirstMaster(paths: readonly string[], hosts: readonly string[]): Promise<void> {
+async function copyFromFirstMaster(paths: readonly string[], host: string): Promise<void> {
   const packed = await mustRun("master-0", `tar -czPf - ${paths.join(" ")} | base64 -w0`);
-  await Promise.all(hosts.map((host) => mustRun(host, `echo ${packed} | base64 -d | tar -xzPf -`)));
+  await mustRun(host, `echo ${packed} | base64 -d | tar -xzPf -`);
 }
 
-/** What the playbook does to the front-proxy files. The client certificate gets 30 days, for `doctor` to find. */
-async function redeployFrontProxy(masters: readonly string[]): Promise<void> {
-  const newKey = (name: string): string =>
-    `-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${name}.key`;
-  await mustRun(
-    "master-0",
-    `cd ${folder}
-openssl req -x509 ${newKey("front-proxy-ca")} -days 1825 -subj /CN=openshift-signer@2 -out front-proxy-ca.crt
+const newKey = (name: string): string => `-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${name}.key`;
+
+/**
+ * After the playbook, the retired master has another front-proxy CA than the others. Changing its own files gives the
+ * same state without restarting every API.
+ */
+const otherFrontProxy = `cd ${folder}
+openssl req -x509 ${newKey("front-proxy-ca")} -days 1825 -subj /CN=openshift-signer@1 -out front-proxy-ca.crt
 openssl req -new ${newKey("aggregator-front-proxy")} -subj /CN=aggregator-front-proxy |
-  openssl x509 -req -CA front-proxy-ca.crt -CAkey front-proxy-ca.key -set_serial 2 -days 30 -out aggregator-front-proxy.crt`,
-  );
-  const others = masters.filter((name) => name !== "master-0");
-  await copyFromFirstMaster([`${folder}/front-proxy-ca.*`, `${folder}/aggregator-front-proxy.*`], others);
-}
+  openssl x509 -req -CA front-proxy-ca.crt -CAkey front-proxy-ca.key -set_serial 2 -days 730 -out aggregator-front-proxy.crt`;
+
+const expiring = `${folder}/expiring`;
+const addExpiringCertificate = `openssl req -x509 ${newKey(expiring)} -days 30 -subj /CN=expiring -out ${expiring}.crt`;
 
 async function setControllers(isEnabled: boolean): Promise<void> {
   const { pods, disabled } = masterPaths;
@@ -57,7 +56,7 @@ export async function diagnosisOf(stack: TestStack): Promise<Diagnosis> {
   return diagnosisSchema.parse(JSON.parse(output.slice(output.indexOf("{"))));
 }
 
-async function assertDoctorFindsAll(stack: TestStack, masters: readonly string[]): Promise<void> {
+async function assertDoctorFindsAll(stack: TestStack): Promise<void> {
   const { hosts, differences, expiringCertificates, unchecked } = await diagnosisOf(stack);
   const name = qualifiedName(degraded);
   assert.deepEqual(
@@ -70,13 +69,13 @@ async function assertDoctorFindsAll(stack: TestStack, masters: readonly string[]
   );
   assert.deepEqual(
     expiringCertificates.map(({ host, path }) => `${host} ${path}`),
-    masters.map((host) => `${qualifiedName(host)} ${folder}/aggregator-front-proxy.crt`),
+    [`${name} ${expiring}.crt`],
   );
   assert.deepEqual(unchecked, []);
 }
 
 export async function assertReturnBesideDegradedMaster(host: string, stack: TestStack): Promise<void> {
-  const masters = ((await stack.outputs())["masters"] as string[]).map((name) => name.split(".")[0] ?? name);
+  const masters = (await stack.outputs())["masters"] as string[];
   const config = readFileSync(stack.config, "utf8");
   const fault = /degraded the controllers of master-1\S+ are disabled: to start them, move /;
   const [secretHash] = await Promise.all([
@@ -84,14 +83,15 @@ export async function assertReturnBesideDegradedMaster(host: string, stack: Test
       degraded,
       `echo '- authentication: another' >>${sessionSecrets}; tr -d ' \\n' <${sessionSecrets} | sha256sum`,
     ),
-    redeployFrontProxy(masters),
+    mustRun(degraded, addExpiringCertificate),
+    mustRun(host, otherFrontProxy),
     setControllers(false),
   ]);
-  await assertDoctorFindsAll(stack, masters);
+  await assertDoctorFindsAll(stack);
 
   const refused = oneLineOf((await declareMaster(stack, host).previewInBrief()).output);
   const advice = /cannot come back: it differs from .*? in the front-proxy CA .*? To fix it, copy (.*?) from master-/;
-  await copyFromFirstMaster(advice.exec(refused)?.[1]?.split(", ") ?? assert.fail(refused), [host]);
+  await copyFromFirstMaster(advice.exec(refused)?.[1]?.split(", ") ?? assert.fail(refused), host);
   assert.match(oneLineOf((await stack.previewInBrief()).output), fault);
 
   const summary = oneLineOf(
@@ -107,5 +107,5 @@ export async function assertReturnBesideDegradedMaster(host: string, stack: Test
     (await stack.pulumi("stack", "export", "--stack", stack.name)).output,
   ])
     assert.ok(!text.includes(secretHash.slice(0, 16)), "the hash of a secret was stored or shown");
-  await Promise.all([setControllers(true), mustRun(degraded, `sed -i '$d' ${sessionSecrets}`)]);
+  await Promise.all([setControllers(true), mustRun(degraded, `sed -i '$d' ${sessionSecrets}; rm ${expiring}.*`)]);
 }

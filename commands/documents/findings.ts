@@ -5,6 +5,7 @@ import type { World } from "../../providers/change/world.ts";
 import { groupBy, mapValues } from "../../providers/collections.ts";
 import { findDifferences, formatDifference, formatDifferenceFix } from "../../providers/master-comparison/compare.ts";
 import { type ItemName, comparedItems } from "../../providers/master-comparison/items.ts";
+import { formatFault } from "../../providers/master-health/fault.ts";
 import { ifKnown } from "../../providers/openshift/host/facts.ts";
 import { kubeletCertificatePaths } from "../../providers/openshift/master/certificate-summary.ts";
 import { countedNoun, daysBetween, firstItems } from "../../providers/pages/layout.ts";
@@ -102,7 +103,7 @@ export const findingSections = (
 ): { title: string; lines: readonly string[] }[] => [
   {
     title: "Differences between the masters",
-    lines: findings.differences.map(({ problem, fix }) => `${problem}: ${fix}`),
+    lines: findings.differences.map(formatFault),
   },
   { title: `Certificates that expire within ${expiryWarningDays} days`, lines: expiryLines(findings, made) },
   { title: "Pending certificate requests", lines: requestLines(findings) },

@@ -3,6 +3,7 @@ import { clusterShell } from "../openshift/cluster/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../openshift/cluster/rows.ts";
 import { type Unknown, partInBrief } from "../openshift/host/facts.ts";
 import { answerParts, answerPartsInOrder, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
+import { signerFolders } from "../openshift/host/paths.ts";
 import {
   type CertificateSummary,
   kubeletCertificatePaths,
@@ -32,9 +33,8 @@ export interface PendingRequests {
 }
 
 const certificateGlobs = [
-  ...["master", "master/named_certificates", "node", "logging", "service-catalog"].map(
-    (dir) => `/etc/origin/${dir}/*.crt`,
-  ),
+  ...["master", "master/named_certificates", "node"].map((dir) => `/etc/origin/${dir}/*.crt`),
+  ...signerFolders.map((folder) => `${folder}/*.crt`),
   ...Object.values(kubeletCertificatePaths),
   "/etc/etcd/*.crt",
   "/etc/etcd/ca/ca.crt",

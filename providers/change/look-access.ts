@@ -11,8 +11,12 @@ export interface LookAccess extends ProbeContext {
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 
-/** The first remaining master that answers; the cluster is queried through it. */
+/** The remaining masters that answer. */
+export const answeringMasters = (world: World, change: Change): [name: string, address: string][] =>
+  Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
+
+/** The cluster is queried through this master. */
 export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
-  const through = Object.entries(stayingAs(change, "master")).find(([name]) => isReachable(world.hosts[name]));
+  const [through] = answeringMasters(world, change);
   return through && session.host(...through);
 }

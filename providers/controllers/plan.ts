@@ -1,6 +1,7 @@
 /** Plans to switch off the controllers of leaving masters. */
 import type { Planner } from "../change/world.ts";
-import { answeringLeavers, controllersPod, disableManifestSteps, isPodOn } from "../static-pods/plan.ts";
+import { controllersPod } from "../openshift/host/paths.ts";
+import { answeringLeavers, disableManifestSteps, isPodOn } from "../static-pods/plan.ts";
 
 /** All go off before their leases are awaited, or another leaving master could take one. */
 export const planControllers: Planner = (world, change) => {

@@ -6,7 +6,7 @@ import type { Change } from "../change/world.ts";
 import { filterKeys, groupBy, sumOf } from "../collections.ts";
 import { olderKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../openshift/host/change-hosts.ts";
-import { escapeControls } from "../text/quote.ts";
+import { escapeControls, withoutQuotedOutput } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { textMapIn } from "../change/inputs.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
@@ -126,7 +126,7 @@ export function hostsLeftBehind(
   return Object.fromEntries(Object.entries(all).map(([host, why]) => [host, firstLineOfReason(why)]));
 }
 
-const firstLineOfReason = (text: string): string => escapeControls(text.replace(/(; last lines:)?\n[^]*/, ""));
+const firstLineOfReason = (text: string): string => escapeControls(withoutQuotedOutput(text).replace(/\n[^]*/, ""));
 
 /** What the next run has to do on hosts that were left behind. */
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {

@@ -10,6 +10,7 @@ import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../opens
 import { kubeletCertificatePaths } from "../openshift/master/certificate-summary.ts";
 import { imagesOf } from "../openshift/master/pod-mounts.ts";
 import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
+import { withoutQuotedOutput } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 import { allConfiguredFiles, findConfiguredFiles } from "./configured-files.ts";
 import { readArchivedContents } from "./look-archive.ts";
@@ -24,7 +25,7 @@ export async function probeProfile(
   const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
   const facts = await askOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
   // the last lines of an answer that broke off may hold hashes
-  if ("unknown" in facts) return { unknown: facts.unknown.replace(/; last lines:[^]*/, "") };
+  if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
   if (query.restored === undefined) return facts;
   return readArchivedContents(query, query.restored, settings).then(
     ({ certificates, hashes }) => ({

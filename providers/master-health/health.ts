@@ -10,7 +10,7 @@ import { addressMatcher } from "../openshift/host/addresses.ts";
 import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../openshift/host/facts.ts";
 import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
-import { masterPaths } from "../openshift/host/paths.ts";
+import { controllersPod, masterPaths } from "../openshift/host/paths.ts";
 import { type MasterFacts, isManifestDisabled, hasRunningControllers } from "../openshift/master/facts.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import type { HealthPart, MasterFault, PartFault } from "./fault.ts";
@@ -59,7 +59,7 @@ const apiFault = ({ master, facts }: Subject): PartFault =>
       };
 
 function controllersFault({ master, facts }: Subject): PartFault {
-  const manifest = "controller.yaml";
+  const { manifest } = controllersPod;
   if (isManifestDisabled(facts, manifest))
     return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${howToEnable(manifest)}` };
   const fix = facts.pods.includes(manifest)

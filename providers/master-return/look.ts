@@ -1,5 +1,5 @@
 /** Reads the copies that retirements kept beside the files they edited, and what a master that comes back lacks. */
-import type { LookAccess } from "../change/look-access.ts";
+import { type LookAccess, answeringMasters } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys, mapValues } from "../collections.ts";
 import { hasOperation, returningHosts, stayingAs } from "../openshift/host/change-hosts.ts";
@@ -36,9 +36,7 @@ export async function lookForReturn(session: LookAccess, world: World, change: C
     (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
   );
   const { probes } = session.driver;
-  const peers = Object.entries(stayingAs(change, "master"))
-    .filter(([name]) => isReachable(world.hosts[name]))
-    .map(([name, address]) => session.host(name, address));
+  const peers = answeringMasters(world, change).map((master) => session.host(...master));
   const [kept, credentials, machines] = await Promise.all([
     lookAtKeptTexts(session, world, change),
     awaitValues(out, (master, name) => probes.missingCredentials(session, name, master)),

@@ -11,8 +11,8 @@ import { checkCommand, identityAtBalancer } from "../openshift/haproxy/switch.ts
 import { leavingAs, leavingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
+import { controllersPod } from "../openshift/host/paths.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
-import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls, sh } from "../text/quote.ts";
 import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { type ReadyPods, planAwaitedPods, podsToMove } from "./applications.ts";

@@ -11,6 +11,7 @@ import {
 } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
+import { controllersPod } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
@@ -30,7 +31,7 @@ export const checkRemainingControllers: PreflightCheck = (world, change) => {
   const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
   const refusals = [new Refusal("no-controllers", text)];
   // controllers exit when their API restarts, and the kubelet starts them again
-  const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes("controller.yaml"));
+  const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
   return mayStart ? { passing: refusals } : { refusals };
 };
 

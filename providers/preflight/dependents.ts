@@ -12,8 +12,8 @@ import { isCordonedOrOutOfPool } from "../node-drain/plan.ts";
 import { leavesAs, returningHosts } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
+import { controllersPod } from "../openshift/host/paths.ts";
 import { isManifestDisabled } from "../openshift/master/facts.ts";
-import { controllersPod } from "../static-pods/plan.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 

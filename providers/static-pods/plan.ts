@@ -34,8 +34,6 @@ export function leaseNotHandedOver(
 export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
   leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
 
-export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
-
 /** The leaving masters that can be asked. */
 export const answeringLeavers = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
   leavingMasters(change).flatMap((host) => {

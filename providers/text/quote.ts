@@ -62,6 +62,9 @@ export function lastLines(text: string, n: number): string[] {
     .map((l) => (l.length > lineLimit ? `${l.slice(0, lineLimit)}…` : l));
 }
 
+/** A RemoteError's message without the last lines of output that it quotes. */
+export const withoutQuotedOutput = (message: string): string => message.replace(/; last lines:\n[^]*/, "");
+
 /** One of our own path patterns as a regular expression; `*` matches anything but a slash. */
 export const globExpression = (glob: string): RegExp =>
   new RegExp(`^${glob.replace(/[.+()|^$?{}[\]\\]/g, "\\$&").replaceAll("*", "[^/]*")}$`);

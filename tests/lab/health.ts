@@ -7,6 +7,7 @@ import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { declareMaster } from "./replacements.ts";
 import { bringBack } from "./returns.ts";
+import { runsControllers } from "./reversal.ts";
 import { type TestStack, assertSucceeded, eventually, runScriptOn, testTranscript } from "./stack.ts";
 
 const degraded = "master-1";
@@ -45,10 +46,11 @@ async function setControllers(isEnabled: boolean): Promise<void> {
     degraded,
     `mkdir -p ${disabled}; mv ${from}/controller.yaml ${to}; oc adm ${isEnabled ? "uncordon" : "cordon"} ${qualifiedName(degraded)}`,
   );
-  await eventually(`the controllers of ${degraded} follow their manifest`, 120, async () => {
-    const { output } = await runScriptOn(degraded, "ss -Hltn 'sport = :8444'");
-    return output.includes("LISTEN") === isEnabled ? undefined : `ss: ${output}`;
-  });
+  await eventually(`the controllers of ${degraded} follow their manifest`, 120, async () =>
+    (await runsControllers(degraded)) === isEnabled
+      ? undefined
+      : `they ${isEnabled ? "do not listen" : "still listen"}`,
+  );
 }
 
 export async function diagnosisOf(stack: TestStack): Promise<Diagnosis> {

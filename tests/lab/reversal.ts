@@ -10,7 +10,7 @@ import { type TestStack, assertSucceeded, fingerprintOf, runScriptOn } from "./s
 const finishedOn = (masters: readonly string[]): Promise<string[]> =>
   Promise.all(masters.map(async (host) => (await runScriptOn(host, `cat ${masterPaths.finished} 2>/dev/null`)).output));
 
-const runsControllers = async (host: string): Promise<boolean> =>
+export const runsControllers = async (host: string): Promise<boolean> =>
   (await runScriptOn(host, "ss -Hltn 'sport = :8444'")).output.includes("LISTEN");
 
 const nodeRowOf = async (host: string): Promise<string> =>

@@ -3,7 +3,7 @@ import type { Change, World } from "../../change/world.ts";
 import { returningHosts, stayingMasters } from "../../openshift/host/change-hosts.ts";
 import { ifReachable } from "../../openshift/host/facts.ts";
 import { hostApiPort, identityOf } from "../../openshift/host/identity.ts";
-import { masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
+import { controllersPod, masterPaths, staticPodManifests } from "../../openshift/host/paths.ts";
 import { hasRole } from "../../openshift/host/roles.ts";
 import type { MasterFacts } from "../../openshift/master/facts.ts";
 import { sh } from "../../text/quote.ts";
@@ -101,7 +101,7 @@ export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStar
 /** Ports that a master can run without, and what needs each. */
 export const secondaryPorts = [
   { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
-  { port: 8444, use: "metrics of its controllers" },
+  { port: controllersPod.port, use: "metrics of its controllers" },
   { port: 8053, use: "DNS queries to its API" },
 ] as const;
 

@@ -18,6 +18,8 @@ export const staticPodManifests = ["apiserver", "controller", "etcd"].flatMap((n
   ["", "disabled/"].map((folder) => `${folder}${name}.yaml`),
 );
 
+export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
+
 /** Signers that openshift-ansible makes on the first master alone. */
 export const signerFolders = ["/etc/origin/logging", "/etc/origin/service-catalog"] as const;
 

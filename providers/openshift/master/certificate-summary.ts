@@ -1,6 +1,6 @@
 /** Reads the certificates of a PEM file on a host. The file may hold a private key too, which stays there. */
 import { escapeControls } from "../../text/quote.ts";
-import { certificatesOfFile } from "./certificates.ts";
+import { certificatesOfFile, expiryOf } from "./certificates.ts";
 
 export interface CertificateSummary {
   /** SHA-256. */
@@ -30,10 +30,10 @@ const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", "
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
   certificatesOfFile(pem)
     .slice(0, mostPerBundle)
-    .map(({ fingerprint256, subject, issuer, validTo }) => ({
-      fingerprint: fingerprint256,
-      subject: formatName(subject),
-      issuer: formatName(issuer),
-      expires: Date.parse(validTo) / 1000,
-    }))
-    .filter(({ expires }) => !Number.isNaN(expires));
+    .flatMap((certificate) => {
+      const { fingerprint256: fingerprint, subject, issuer } = certificate;
+      const expires = expiryOf(certificate);
+      return expires === undefined
+        ? []
+        : { fingerprint, subject: formatName(subject), issuer: formatName(issuer), expires };
+    });

@@ -93,7 +93,8 @@ function readCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-function expiryOf({ validTo }: X509Certificate): number | undefined {
+/** Seconds since the epoch. */
+export function expiryOf({ validTo }: X509Certificate): number | undefined {
   const at = Date.parse(validTo);
   return Number.isNaN(at) ? undefined : at / 1000;
 }

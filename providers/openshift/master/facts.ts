@@ -29,7 +29,14 @@ import {
 } from "../host/facts.ts";
 import { type AnswerPart, answerParts } from "../host/framed-answers.ts";
 import { usualApiPort } from "../host/identity.ts";
-import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../host/paths.ts";
+import {
+  controllersPod,
+  etcdUnit,
+  masterPaths,
+  nodeServiceUnits,
+  signerFolders,
+  staticPodManifests,
+} from "../host/paths.ts";
 import { type CertificateFacts, certificateFacts } from "./certificates.ts";
 
 /** A process that listens on a port; `since` in seconds since the epoch, 0 when the host cannot tell. */
@@ -129,7 +136,8 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
 /** Controllers listen whether they lead or not. A host without `ss` lists no ports, so its manifest has to do. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
   const listsPorts = listeners.length > 0 || !readiness.ready;
-  return pods.includes("controller.yaml") && (!listsPorts || listeners.some(({ port }) => port === 8444));
+  const isListening = listeners.some(({ port }) => port === controllersPod.port);
+  return pods.includes(controllersPod.manifest) && (!listsPorts || isListening);
 }
 
 /** The manifest is in `disabled/`, and not in the kubelet's directory too. */

@@ -1,6 +1,6 @@
 /** The lines of a run's record, as they are written to the transcript here and to the hosts' journals. */
 import { maskLine } from "../../text/mask.ts";
-import { firstOfList } from "../../text/quote.ts";
+import { firstOfList, withoutQuotedOutput } from "../../text/quote.ts";
 import { sha256Hex } from "../../text/sha256.ts";
 
 /** How a step came out; a host that is left behind is done by the next run. */
@@ -183,7 +183,7 @@ export function maskedCommand(script: string): string {
 
 /** The first line of a text, masked and cut to 500 characters; further lines are a host's own output. */
 export function maskedReason(text: string): string {
-  const [first = ""] = text.replace(/; last lines:\n[^]*/, "").split("\n");
+  const [first = ""] = withoutQuotedOutput(text).split("\n");
   return beginningAndEnd(maskLine(first.slice(0, longestLine)), 500, " … ");
 }
 

@@ -2,7 +2,7 @@
 import { clusterShell } from "../openshift/cluster/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../openshift/cluster/rows.ts";
 import { type Unknown, partInBrief } from "../openshift/host/facts.ts";
-import { answerParts, answerPartsInOrder, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
+import { answerPartsInOrder, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { signerFolders } from "../openshift/host/paths.ts";
 import {
   type CertificateSummary,
@@ -68,8 +68,9 @@ value complete yes`);
 
 /** Parses the answer to either probe. */
 export function parseCertificateList(stdout: string): CertificateList | Unknown {
-  if (!answerParts(stdout).has("complete")) return { unknown: "the answer was cut off" };
-  const parts = answerPartsInOrder(stdout).flatMap(([name, part]) => (name === "certificates" ? part : []));
+  const all = answerPartsInOrder(stdout);
+  if (!all.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };
+  const parts = all.flatMap(([name, part]) => (name === "certificates" ? part : []));
   const failed = parts.find(({ state }) => state !== 0);
   if (failed !== undefined) return { unknown: partInBrief(failed) };
   const texts = new Map(

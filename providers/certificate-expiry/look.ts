@@ -67,21 +67,16 @@ export async function collectCertificateReport(session: LookAccess, world: World
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));
   const serving = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
   const noApi = { unknown: "no master's API is ready" };
-  const lists = new Map<string, CertificateList | Unknown>();
-  const [secrets, pending] = await Promise.all([
+  const [secrets, pending, ofHosts] = await Promise.all([
     serving ? probes.secretCertificates(session.host(...serving)) : noApi,
     serving ? probes.pendingRequests(session.host(...serving)) : noApi,
-    runConcurrently(hosts, concurrentHosts, async ([name, address]) => {
-      lists.set(name, await listCertificatesOf(session.host(name, address), session, world));
-    }),
+    runConcurrently(hosts, concurrentHosts, async ([host, address]) => ({
+      what: `the certificates of ${host}`,
+      place: { host },
+      list: await listCertificatesOf(session.host(host, address), session, world),
+    })),
   ]);
-  const sources = [
-    ...hosts.flatMap(([host]) => {
-      const list = lists.get(host);
-      return list ? { what: `the certificates of ${host}`, place: { host }, list } : [];
-    }),
-    { what: "the certificates of the router and the registry", place: {}, list: secrets },
-  ];
+  const sources = [...ofHosts, { what: "the certificates of the router and the registry", place: {}, list: secrets }];
   const limit = clock.now() / 1000 + expiryWarningDays * 86_400;
   return {
     expiring: sources

@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
 import { openingBy } from "../archive/remote/open-archive.ts";
 import { mapValues } from "../collections.ts";
-import { readArchivedFiles } from "../master-return/look-archives.ts";
+import { readVerifiedFiles } from "../master-return/look-archives.ts";
 import { summarizeCertificates } from "../openshift/master/certificate-summary.ts";
 import { pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { readBackup } from "../restore/apply.ts";
@@ -43,7 +43,7 @@ export async function readArchivedContents(
         .filter(([, to]) => isRestored(to)),
     );
   const [certificates, secrets] = [sourcesOf(wanted.certificates), sourcesOf(wanted.secrets)];
-  const { files } = await readArchivedFiles(archive, Object.values({ ...certificates, ...secrets }), settings);
+  const files = await readVerifiedFiles(backup, Object.values({ ...certificates, ...secrets }), settings);
   const contents = new Map(files.map(({ entry, bytes }) => [`/${entry.path}`, bytes]));
   const bytesOf = (source: string): Buffer => contents.get(source) ?? Buffer.alloc(0);
   return {

@@ -99,19 +99,16 @@ function nodeFaults({ master, facts, world, change }: Subject): PartFault[] {
   return [{ problem: `the Node of ${master} is NotReady`, fix }];
 }
 
-function endpointFaults({ master, world, change }: Subject): PartFault[] {
+function endpointFaults({ master, facts, world, change }: Subject): PartFault[] {
   const cluster = answered(world, "endpoints");
   if (cluster === undefined)
     return answered(world, "nodes") ? [unchecked(`the endpoint of ${master}`, "oc get endpoints -n default")] : [];
-  const isListed = (name: string): boolean => {
-    const addresses = [
-      ...identityOf(name, change).addresses,
-      ...(ifReachable(world.hosts[name])?.identity.addresses ?? []),
-      ...(cluster.nodes.find((node) => node.name === name)?.addresses ?? []),
-    ];
-    return cluster.endpoints.addresses.some(addressMatcher({ name, addresses }));
-  };
-  if (isListed(master)) return [];
+  const addresses = [
+    ...identityOf(master, change).addresses,
+    ...(facts.identity.addresses ?? []),
+    ...(cluster.nodes.find(({ name }) => name === master)?.addresses ?? []),
+  ];
+  if (cluster.endpoints.addresses.some(addressMatcher({ name: master, addresses }))) return [];
   const fix = "check `masterIP` in its master-config.yaml, then run `master-restart api` on that host";
   return [{ problem: `${master} is not in the Endpoints of the kubernetes service`, fix }];
 }

@@ -74,8 +74,17 @@ export async function readArchivedFiles(
   paths: readonly string[],
   settings: Settings,
 ): Promise<{ backup: VerifiedBackup; files: ArchivedFile[] }> {
-  const opening = openingBy(settings.backup.identity);
-  const backup = await readBackup(archive, opening);
+  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  return { backup, files: await readVerifiedFiles(backup, paths, settings) };
+}
+
+/** `readArchivedFiles` for an archive that is already verified. Each file is still checked against its hash. */
+export async function readVerifiedFiles(
+  backup: VerifiedBackup,
+  paths: readonly string[],
+  settings: Settings,
+): Promise<ArchivedFile[]> {
+  const { archive } = backup;
   const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
   const links = new Map(backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]));
   const wanted = paths
@@ -83,19 +92,18 @@ export async function readArchivedFiles(
     .map((path) => ({ path, source: sources.get(path) ?? sources.get(links.get(path) ?? "") }));
   const captured = new Set(wanted.map(({ source }) => source?.path));
   const contents = new Map<string, Buffer>();
-  await readEntries(await plainTar(archive, opening), {
+  await readEntries(await plainTar(archive, openingBy(settings.backup.identity)), {
     each: () => undefined,
     most: largestFile,
     capture: (path) => captured.has(path),
     captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
   });
-  const files = wanted.map(({ path, source }): ArchivedFile => {
+  return wanted.map(({ path, source }): ArchivedFile => {
     const bytes = contents.get(source?.path ?? "");
     if (source === undefined || bytes === undefined || sha256Hex(bytes) !== source.sha256)
       throw new Refusal("backup-altered", `/${path} cannot be read whole from ${archive}`);
     return { entry: { ...source, path }, bytes };
   });
-  return { backup, files };
 }
 
 export function packedInTar(files: readonly ArchivedFile[]): Promise<Buffer> {

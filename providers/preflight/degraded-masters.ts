@@ -1,5 +1,6 @@
 /** Reports masters that are degraded or cordoned, and refuses a change that needs controllers when none would run. */
-import type { PreflightCheck } from "../change/judgement.ts";
+import type { Judgement, PreflightCheck } from "../change/judgement.ts";
+import type { Change, World } from "../change/world.ts";
 import { type MasterFault, formatFault } from "../master-health/fault.ts";
 import { cordonedMasters, findMasterFaults } from "../master-health/health.ts";
 import {
@@ -19,21 +20,25 @@ export const checkDegradedMasters: PreflightCheck = (world, change) => {
   const isFixedByChange = ({ master, part }: MasterFault): boolean =>
     (part === "member" && rejoiningMasters(change).includes(master)) ||
     (part === "pool" && adoptedMasters(change).includes(master));
-  return { degraded: findMasterFaults(world, change).filter((fault) => !isFixedByChange(fault)) };
+  const faults = findMasterFaults(world, change);
+  return {
+    ...judgeRemainingControllers(faults, world, change),
+    degraded: faults.filter((fault) => !isFixedByChange(fault)),
+  };
 };
 
 /** Without controllers, evicted pods are not replaced. Repairs of etcd and returns are never held up by this. */
-export const checkRemainingControllers: PreflightCheck = (world, change) => {
+function judgeRemainingControllers(all: readonly MasterFault[], world: World, change: Change): Partial<Judgement> {
   if (leavingMasters(change).length === 0 && !hasOperation(change, "nodeRemoval")) return {};
   const masters = stayingMasters(change);
-  const faults = findMasterFaults(world, change).filter(({ part }) => part === "controllers");
+  const faults = all.filter(({ part }) => part === "controllers");
   if (masters.length === 0 || faults.length < masters.length) return {};
   const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
   const refusals = [new Refusal("no-controllers", text)];
   // controllers exit when their API restarts, and the kubelet starts them again
   const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
   return mayStart ? { passing: refusals } : { refusals };
-};
+}
 
 /** A cluster whose masters are all unschedulable is set up that way, and needs no advice. */
 export const checkCordonedMasters: PreflightCheck = (world, change) => {

@@ -13,7 +13,7 @@ import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
 import { withoutDoubles } from "../text/refusal.ts";
 import { checkBackupRoom } from "./backups-and-room.ts";
 import { checkAuthorities } from "./certificate-authorities.ts";
-import { checkCordonedMasters, checkDegradedMasters, checkRemainingControllers } from "./degraded-masters.ts";
+import { checkCordonedMasters, checkDegradedMasters } from "./degraded-masters.ts";
 import { checkDependents, checkReturningEgress } from "./dependents.ts";
 import { checkDrains, checkNodeServices } from "./drain.ts";
 import { checkJoins, checkMembersDown } from "./etcd/joins-and-members-down.ts";
@@ -114,7 +114,6 @@ export function judgeChange(
     checkUnmarkedNotes,
     checkLeftovers,
     checkControllersLease,
-    checkRemainingControllers,
     checkDegradedMasters,
     checkCordonedMasters,
     checkGoneHosts,

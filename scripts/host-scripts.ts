@@ -34,6 +34,11 @@ import { snapshotScript, v2BackupScript } from "../providers/etcd-snapshot/snaps
 import { restartAloneScript } from "../providers/flannel-network/restart-script.ts";
 import { profileProbe } from "../providers/master-comparison/profile.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
+import {
+  missingFilesScript,
+  putBackInHomeScript,
+  usableHomesScript,
+} from "../providers/master-return/credential-scripts.ts";
 import { keptTextsProbe } from "../providers/master-return/look.ts";
 import { knockScript, resolveScript } from "../providers/master-return/new-machine/apply-first-start.ts";
 import { firstStartCommands, firstStartScript } from "../providers/master-return/new-machine/first-start.ts";
@@ -64,8 +69,8 @@ import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
 import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/restore/script.ts";
 import { credentialTable } from "../providers/retirement-report/credential-table.ts";
-import { destroyFilesScript, hashedFilesScript } from "../providers/retirement-report/destroy-script.ts";
-import { credentialsScript } from "../providers/retirement-report/find-credentials.ts";
+import { destroyFilesScript } from "../providers/retirement-report/destroy-script.ts";
+import { credentialsScript, hashedFilesScript } from "../providers/retirement-report/find-credentials.ts";
 import { clusterLeftoversScript } from "../providers/retirement-report/leftovers/cluster.ts";
 import { recordEndScript } from "../providers/ledger/apply-end.ts";
 import { hostLeftoversScript } from "../providers/retirement-report/leftovers/host-files.ts";
@@ -83,6 +88,16 @@ const file = { path: "/etc/ansible/hosts", text: "[masters]\n", sha256: sampleHa
 
 const sampleKeptFile = { ...file, kept: ["hosts.before-120000-abcdef.orig"] };
 const server = { section: "backend api", server: "master0" };
+
+const kubeconfig = {
+  path: "home/ops/.kube/config",
+  type: "file",
+  mode: "0600",
+  uid: 1000,
+  gid: 1000,
+  size: 1,
+  sha256: sampleHash,
+} as const;
 
 const sampleFiles = { host: sampleHost, read: () => undefined };
 const bootedMember = {
@@ -127,7 +142,10 @@ export const hostScripts = (): Record<string, string> => ({
   commitScript: commitScript({ top: "/srv/git", paths: [file.path], message: "message" }, "/root"),
   credentialsScript: credentialsScript(credentialTable(sampleHost, "/backup")),
   deletionScript: deletionScript(sampleHost, "default", [{ name: "pod", uid: "uid" }]),
-  destroyFilesScript: destroyFilesScript("a".repeat(32), [{ path: "/etc/origin/master/ca.key", sha256: sampleHash }]),
+  destroyFilesScript: destroyFilesScript("a".repeat(32), [
+    { path: "/etc/origin/master/ca.key", sha256: sampleHash },
+    { path: `/${kubeconfig.path}`, sha256: sampleHash, inUserHome: true },
+  ]),
   discardScript: discardScript(backupPlace("master", sampleHost, sampleRun)),
   drainScript: drainScript({
     socket: "/run/haproxy.sock",
@@ -142,6 +160,9 @@ export const hostScripts = (): Record<string, string> => ({
   keptCopiesProbe: keptCopiesProbe({ texts: new InventoryTexts([sampleKeptFile]) }),
   gitProbe: gitProbe([file.path], "/root"),
   hashedFilesScript: hashedFilesScript(credentialTable(sampleHost, "/backup")),
+  missingFilesScript: missingFilesScript(),
+  usableHomesScript: usableHomesScript([kubeconfig]),
+  putBackInHomeScript: putBackInHomeScript(kubeconfig),
   identityProbe,
   ansibleVariablesScript: ansibleVariablesScript(file.path, "."),
   variableFilesProbe: `beside=/etc/ansible${variableFilesProbe}`,

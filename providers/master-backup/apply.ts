@@ -30,8 +30,11 @@ import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { awaitValues } from "../collections.ts";
 import type { LocalProbes } from "../lifecycle/probes.ts";
+import { pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
+import { destroyableCredentials } from "../retirement-report/credential-table.ts";
+import { probeDestroyableFiles } from "../retirement-report/look-credentials.ts";
 import { noteBackupAfterHandOver } from "./after-hand-over.ts";
 
 /** A backup that was verified on both sides. */
@@ -242,18 +245,27 @@ export const backupOptions = async ({ session, change, say }: StepContext): Prom
 export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): string =>
   step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
 
+/** @param root in front of every path on the host, for tests */
+export async function contentOfBackup(context: StepContext, step: Step<"backup">, root = ""): Promise<ArchiveContent> {
+  if (step.what !== "master") return etcdConfigContent;
+  const paths = [...masterContent.paths, ...(step.mounted ?? [])];
+  if (!step.withCredentials) return { ...masterContent, paths };
+  const table = destroyableCredentials(step.host, context.change.settings.backup.directory);
+  const files = await probeDestroyableFiles(hostOfChange(context, step.host), table, root);
+  const elsewhere = files.filter(({ path, listedAs = path }) => pathsBeyond(paths, [listedAs]).length > 0);
+  return { ...masterContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
+}
+
 /** The step of a plan. A run takes each archive of its set once: a drill waits for the same ones, or takes them. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
-  const { what: kind, mounted = [], leftOut = [] } = step;
-  const content =
-    kind === "master" ? { ...masterContent, paths: [...masterContent.paths, ...mounted] } : etcdConfigContent;
+  const { what: kind, leftOut = [] } = step;
   const take = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
     takeArchive(hostOfChange(context, step.host), {
       ...(await backupOptions(context)),
       ...name,
       kind,
-      content,
+      content: await contentOfBackup(context, step),
       leftOut,
     });
   if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => take());

@@ -18,6 +18,8 @@ declare module "../change/step.ts" {
       readonly mounted?: readonly string[];
       /** What they mount and is not saved, with the reason. */
       readonly leftOut?: readonly string[];
+      /** Also saves the credentials outside those paths that will be destroyed. They are listed when the step runs. */
+      readonly withCredentials?: true;
       /** The host has taken over a CA since the run's set was taken. This archive gets a later name of its own. */
       readonly afterHandOver?: true;
     };
@@ -47,10 +49,9 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const { directory, archive, encrypt } = change.settings.backup;
   // credentials are destroyed only if an archive holds them, so they are backed up too
   const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
-  const files = destroyed
-    ? destroyableCredentials(host, directory).flatMap((credential) => credential.files ?? [])
-    : [];
-  const mounted = pathsBeyond(masterContent.paths, [...saved, ...pathsBeyond(saved, files)]);
+  const files = destroyed ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
+  const mounted = pathsBeyond(masterContent.paths, saved);
+  const elsewhere = pathsBeyond([...masterContent.paths, ...mounted], files);
   const encrypted = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
   return {
     do: "backup",
@@ -58,9 +59,11 @@ export function masterBackupStep(host: string, world: World, change: Change): St
     host,
     mounted,
     leftOut,
+    ...(destroyed && { withCredentials: true }),
     title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both`,
     commands: [
       `tar -cf - ${tarSkipsVolumes} -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      ...(destroyed ? [`# also those of ${elsewhere.join(" ")} that will be destroyed; ~ is every home folder`] : []),
       ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
     ],
   };

@@ -1,18 +1,32 @@
 /** Puts credentials that were destroyed on a master back, from its archive on this machine. */
 import { posix } from "node:path";
+import { openingBy } from "../archive/remote/open-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { putBackFiles } from "../restore/apply.ts";
+import { putBackFiles, readBackup } from "../restore/apply.ts";
+import { largestCredential } from "../retirement-report/credential-paths.ts";
+import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
-import { packedInTar, readArchivedFiles } from "./look-archives.ts";
-import { placeOnHost } from "./look-credentials.ts";
+import { putBackInHomeScript } from "./credential-scripts.ts";
+import { packedInTar, readVerifiedFiles } from "./look-archives.ts";
+import { belongsInHome, placeOnHost } from "./look-credentials.ts";
+import { formatSkippedKubeconfigs } from "./plan-host.ts";
 
-/** Only on the machine that the archive is of, and never in place of a file that is there. */
-export async function restoreCredentials(context: StepContext, step: Step<"restore-credentials">): Promise<void> {
-  const { session, change } = context;
+/**
+ * Only on the machine that the archive is of, and never in place of a file that is there.
+ * @param root in front of every path, for tests
+ */
+export async function restoreCredentials(
+  context: StepContext,
+  step: Pick<Step<"restore-credentials">, "host" | "archive" | "paths">,
+  root = "",
+): Promise<void> {
+  const { session, change, say } = context;
   const host = hostOfChange(context, step.host);
-  const { backup, files: archived } = await readArchivedFiles(step.archive, step.paths, change.settings);
-  const { machineId, files, differences } = await placeOnHost(host, archived);
+  const backup = await readBackup(step.archive, openingBy(change.settings.backup.identity));
+  const archived = await readVerifiedFiles(backup, step.paths, change.settings, largestCredential);
+  const own = archived.filter((file) => !belongsInHome(file));
+  const { machineId, files, differences } = await placeOnHost(host, own, root);
   if (machineId !== backup.machineId)
     throw new Refusal("return-other-machine", `${step.archive} is not of the machine that answers for ${step.host}`);
   await putBackFiles(host, {
@@ -20,7 +34,13 @@ export async function restoreCredentials(context: StepContext, step: Step<"resto
     opening: {},
     packed: await packedInTar(files),
     differences: differences.filter(({ state }) => state === "new"),
-    folder: posix.join(change.settings.backup.directory, step.host),
+    folder: root + posix.join(change.settings.backup.directory, step.host),
     run: session.set,
+    root,
   });
+  for (const { entry, bytes } of archived.filter(belongsInHome)) {
+    const options = { what: `putting back /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
+    const { stdout } = await host.run(putBackInHomeScript(entry, root), options);
+    if (!/^restored$/m.test(stdout)) say(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);
+  }
 }

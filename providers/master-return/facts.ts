@@ -10,6 +10,9 @@ export interface ArchivedCredentials {
   readonly paths: readonly string[];
   /** Where it is among them. */
   readonly masterConfig: FileFacts | undefined;
+  readonly masterEnv?: FileFacts | undefined;
+  /** Kubeconfigs that are not put back, since their user or home folder is gone or has changed. */
+  readonly skipped?: readonly string[];
 }
 
 /** The copies that earlier runs kept on a host, as far as they name a master that comes back. */

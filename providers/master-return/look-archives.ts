@@ -78,11 +78,15 @@ export async function readArchivedFiles(
   return { backup, files: await readVerifiedFiles(backup, paths, settings) };
 }
 
-/** `readArchivedFiles` for an archive that is already verified. Each file is still checked against its hash. */
+/**
+ * `readArchivedFiles` for an archive that is already verified. Each file is still checked against its hash.
+ * @param most bytes of the largest file that can be read
+ */
 export async function readVerifiedFiles(
   backup: VerifiedBackup,
   paths: readonly string[],
   settings: Settings,
+  most = largestFile,
 ): Promise<ArchivedFile[]> {
   const { archive } = backup;
   const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
@@ -94,7 +98,7 @@ export async function readVerifiedFiles(
   const contents = new Map<string, Buffer>();
   await readEntries(await plainTar(archive, openingBy(settings.backup.identity)), {
     each: () => undefined,
-    most: largestFile,
+    most,
     capture: (path) => captured.has(path),
     captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
   });

@@ -1,18 +1,29 @@
 /** Which credentials a retired master lacks, and their contents in its newest whole archive. */
 import { join } from "node:path";
+import { openingBy } from "../archive/remote/open-archive.ts";
 import type { ProbeContext } from "../lifecycle/probes.ts";
 import type { ReturningMaster } from "../openshift/host/change-hosts.ts";
-import { type Unknown, fileFromBytes } from "../openshift/host/facts.ts";
+import { type FileFacts, type Unknown, fileFromBytes } from "../openshift/host/facts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
-import { lookAtFiles } from "../restore/apply.ts";
+import { lookAtFiles, readBackup } from "../restore/apply.ts";
 import { type FileDifference, compareFiles } from "../restore/compare.ts";
+import {
+  credentialMatcher,
+  hasSearchedContent,
+  isHomeKubeconfig,
+  isRestorable,
+  isSearchedPath,
+  largestCredential,
+  largestSearchedFile,
+} from "../retirement-report/credential-paths.ts";
 import { destroyableCredentials } from "../retirement-report/credential-table.ts";
-import { credentialMatcher, hashedFiles, hashedFilesScript } from "../retirement-report/destroy-script.ts";
+import type { Settings } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
+import { missingFilesScript, parseChosen, usableHomesScript } from "./credential-scripts.ts";
 import type { ArchivedCredentials } from "./facts.ts";
-import { type ArchivedFile, archivesOfMaster, readArchivedFiles } from "./look-archives.ts";
+import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./look-archives.ts";
 
 /** Without one of these no API starts; the rest is put back where an archive has it. */
 const essentials = [
@@ -22,43 +33,97 @@ const essentials = [
   ),
 ];
 
-/** Undefined where it lacks nothing that it needs or that can be had. Never throws. */
+/**
+ * Undefined where it lacks nothing that it needs or that can be had. Never throws.
+ * @param root in front of every path, for tests
+ */
 export async function lookAtCredentials(
   session: ProbeContext,
   name: string,
   { address, machine, roles }: ReturningMaster,
+  root = "",
 ): Promise<ArchivedCredentials | Unknown | undefined> {
+  const host = session.host(name, address);
   const table = destroyableCredentials(name, session.settings.backup.directory);
-  const options = { what: "looking for credentials", deadline: 120, ok: "any" } as const;
-  const files = await session
-    .host(name, address)
-    .ask(hashedFilesScript(table), options)
-    .then(({ stdout }) => hashedFiles(stdout, table), messageOf);
-  if (!Array.isArray(files)) return { unknown: `its credentials could not be listed (${files ?? "no whole answer"})` };
-  const there = new Set(files.map(({ path }) => path));
-  const isCredential = credentialMatcher(table);
+  const isListed = credentialMatcher(table);
+  // a registry login is archived under its real path, which differs if /root or /var/lib/origin is a link
+  const isNamed = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
-  let flaw = `no archive of this machine in ${folder} has them`;
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
+  const needed = [...essentials, ...(roles.includes("etcd") ? ["/etc/etcd/peer.key", "/etc/etcd/server.key"] : [])];
+  const candidates = [...new Set([...needed, ...archives.flatMap(({ listed }) => listed)])].filter(
+    (path) => (isNamed(path) || isSearchedPath(table, path)) && !/[\0-\x1f\ufffd]/.test(path),
+  );
+  const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
+  const missing = await askToChoose(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
+  if (typeof missing === "string") return { unknown: `its credentials could not be listed (${missing})` };
+  let flaw = `no archive of this machine in ${folder} has them`;
   for (const { archive, listed } of archives) {
-    const paths = listed.filter((path) => isCredential(path) && !there.has(path));
+    const paths = listed.filter((path) => missing.includes(path));
     if (paths.length === 0) break;
     try {
-      const archived = await readArchivedFiles(archive, paths, session.settings);
-      await placeOnHost(session.host(name, address), archived.files);
-      const config = archived.files.find(({ entry }) => `/${entry.path}` === masterPaths.masterConfig);
-      return { archive, paths, masterConfig: config && fileFromBytes(masterPaths.masterConfig, config.bytes) };
+      const files = await readCredentials(archive, paths, isNamed, session.settings);
+      const restorable = await planRestore(host, archive, files, root);
+      if (restorable.paths.length === 0) break;
+      return restorable;
     } catch (error) {
       flaw = messageOf(error);
     }
   }
-  const needed = [...essentials, ...(roles.includes("etcd") ? ["/etc/etcd/peer.key", "/etc/etcd/server.key"] : [])];
-  const missing = await absentAmong(
-    session,
-    { name, address },
-    needed.filter((path) => !there.has(path)),
-  );
-  return missing.length === 0 ? undefined : { unknown: `it lacks ${missing.join(", ")}, and ${flaw}` };
+  const unusable = await absentAmong(host, needed, root);
+  return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${flaw}` };
+}
+
+/** @throws RemoteError; Error if the answer is incomplete */
+async function askToChoose<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
+  const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
+  const chosen = parseChosen((await host.ask(script, options)).stdout, items);
+  if (chosen === undefined) throw new Error("no whole answer");
+  return chosen;
+}
+
+/** Of the files that the table does not list by name, only those that the content search may have found. */
+async function readCredentials(
+  archive: string,
+  paths: readonly string[],
+  isNamed: (path: string) => boolean,
+  settings: Settings,
+): Promise<ArchivedFile[]> {
+  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
+  const wanted = paths.filter((path) => {
+    const entry = entries.get(path);
+    const { size = Infinity } = (entry?.type === "link" ? entries.get(`/${entry.target ?? ""}`) : entry) ?? {};
+    return isRestorable(path, size) && (isNamed(path) || size <= largestSearchedFile);
+  });
+  const files = await readVerifiedFiles(backup, wanted, settings, largestCredential);
+  return files.filter(({ entry, bytes }) => isNamed(`/${entry.path}`) || hasSearchedContent(bytes.toString("latin1")));
+}
+
+export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
+
+/** @throws Refusal if a file of the cluster cannot be restored in its place */
+async function planRestore(
+  host: RemoteHost,
+  archive: string,
+  files: readonly ArchivedFile[],
+  root: string,
+): Promise<ArchivedCredentials> {
+  const own = files.filter((file) => !belongsInHome(file));
+  if (own.length > 0) await placeOnHost(host, own, root);
+  const inHomes = files.filter(belongsInHome).map(({ entry }) => entry);
+  const usable = inHomes.length === 0 ? [] : await askToChoose(host, usableHomesScript(inHomes, root), inHomes);
+  const factsOf = (path: string): FileFacts | undefined => {
+    const file = own.find(({ entry }) => `/${entry.path}` === path);
+    return file && fileFromBytes(path, file.bytes);
+  };
+  return {
+    archive,
+    paths: [...own.map(({ entry }) => entry), ...usable].map(({ path }) => `/${path}`),
+    skipped: inHomes.filter((entry) => !usable.includes(entry)).map(({ path }) => `/${path}`),
+    masterConfig: factsOf(masterPaths.masterConfig),
+    masterEnv: factsOf(masterPaths.masterEnv),
+  };
 }
 
 /**
@@ -88,15 +153,10 @@ done`;
   return { machineId, files, differences: compareFiles(entries, seen) };
 }
 
-/** The list of credentials has no links, which serve as well. */
-async function absentAmong(
-  session: ProbeContext,
-  { name, address }: { readonly name: string; readonly address: string },
-  paths: readonly string[],
-): Promise<readonly string[]> {
-  if (paths.length === 0) return [];
-  const script = sh`for path in ${paths}; do [ ! -s "$path" ] || echo "$path"; done`;
-  const options = { what: "looking for linked credentials", deadline: 30 };
-  const linked = await askHost(session.host(name, address), script, options, (stdout) => stdout.split("\n"));
-  return paths.filter((path) => !Array.isArray(linked) || !linked.includes(path));
+/** A link to a file serves as well as the file. */
+async function absentAmong(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
+  const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
+  const options = { what: "looking for the credentials that it needs", deadline: 30 };
+  const present = await askHost(host, script, options, (stdout) => stdout.split("\n"));
+  return paths.filter((path) => !Array.isArray(present) || !present.includes(path));
 }

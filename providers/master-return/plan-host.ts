@@ -22,7 +22,7 @@ import { type MasterFacts, runsEtcd } from "../openshift/master/facts.ts";
 import { sdnCniFile } from "../restore/sdn-files.ts";
 import { mastersWithoutEtcd } from "../settings.ts";
 import { disableManifestSteps } from "../static-pods/plan.ts";
-import { sh } from "../text/quote.ts";
+import { escapeControls, firstOfList, sh } from "../text/quote.ts";
 import type { ArchivedCredentials } from "./facts.ts";
 import { type SdnHost, sdnHostOf } from "./network.ts";
 import {
@@ -128,7 +128,11 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
     ...step(ownMasterConfig(name, world), "today's etcdClientInfo.urls and masterCount", (text) =>
       withCurrentClientUrls(text, lists),
     ),
-    ...step(facts.files.masterEnv, "the current hosts in NO_PROXY", (text) => withCurrentNoProxy(text, lists)),
+    ...step(
+      facts.files.masterEnv ?? missingCredentials(name, world)?.masterEnv,
+      "the current hosts in NO_PROXY",
+      (text) => withCurrentNoProxy(text, lists),
+    ),
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
   // a master that was retired while it was dead has started with its old lists
@@ -143,10 +147,13 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
   ];
 }
 
+export const formatSkippedKubeconfigs = (paths: readonly string[]): string =>
+  `not put back, since the user or the home folder is gone or has changed: ${escapeControls(firstOfList(paths, 12))}`;
+
 function credentialSteps(host: string, world: World): Step[] {
   const missing = missingCredentials(host, world);
   if (missing === undefined) return [];
-  const { archive, paths } = missing;
+  const { archive, paths, skipped = [] } = missing;
   const title = `put back ${paths.length} files with credentials that it lacks, from ${archive}`;
   return [
     {
@@ -156,6 +163,7 @@ function credentialSteps(host: string, world: World): Step[] {
       paths,
       title,
       commands: [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`],
+      ...(skipped.length > 0 && { notes: [formatSkippedKubeconfigs(skipped)] }),
     },
   ];
 }

@@ -1,5 +1,6 @@
 /** Which entries of an archive are put back on a host, which are left out or refused, and what that changes there. */
 import { type ArchiveEntry, withoutSelfLinks } from "../archive/archive-entries.ts";
+import { isHomeKubeconfig } from "../retirement-report/credential-paths.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { isAddedByBackup, isUnreadableName } from "./objections.ts";
@@ -48,16 +49,22 @@ export function chooseEntries(archived: readonly ArchiveEntry[], wish: RestoreWi
   if (refused.length > 0)
     throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
   const isStale = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !wanted.includes(path);
-  const isGood = (entry: ArchiveEntry) => !isLink(entry) && !isUnreadableName(entry.path) && !isStale(entry);
+  const isGood = (entry: ArchiveEntry) =>
+    !isLink(entry) && !isUnreadableName(entry.path) && !isStale(entry) && !isInUserHome(entry);
   return {
     chosen: all.filter(isGood),
     leftOut: [
       ...all.filter(isLink).map(linkOf),
       ...all.filter(({ path }) => isUnreadableName(path)).map((entry) => `${shown(entry)}: its name is no UTF-8`),
       ...all.filter(isStale).map((entry) => `${shown(entry)}: the SDN's pods write it; --files can select it by name`),
+      ...all.filter(isInUserHome).map((entry) => `${shown(entry)}: it is in a user's home folder; extract it with tar`),
     ],
   };
 }
+
+/** The user could redirect the files that a restore writes there. Only a return has a script that is safe from that. */
+const isInUserHome = ({ path }: ArchiveEntry): boolean =>
+  isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
 export const bulletList = (lines: readonly string[], most = 40): string =>
   [...lines.slice(0, most), ...(lines.length > most ? [`and ${lines.length - most} more`] : [])]

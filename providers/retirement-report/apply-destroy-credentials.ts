@@ -5,11 +5,15 @@ import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
-import { escapeControls, firstOfList, lastLines, sh } from "../text/quote.ts";
+import { masterPaths } from "../openshift/host/paths.ts";
+import { escapeControls, firstOfList, lastLines } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type Credential, destroyableCredentials } from "./credential-table.ts";
+import { isHomeKubeconfig, isRestorable } from "./credential-paths.ts";
+import { destroyableCredentials } from "./credential-table.ts";
 import { objectionToDestroying } from "./destroy-objections.ts";
-import { type HashedFile, destroyFilesScript, hashedFiles, hashedFilesScript } from "./destroy-script.ts";
+import { destroyFilesScript, shredFileCommands } from "./destroy-script.ts";
+import type { HashedFile } from "./find-credentials.ts";
+import { probeDestroyableFiles } from "./look-credentials.ts";
 import { retiredAs } from "./plan.ts";
 
 /** Different files that one command destroys. */
@@ -30,29 +34,32 @@ export async function destroyCredentials(
 ): Promise<void> {
   const { session, change, say } = context;
   const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
-  const there = await filesThere(context, name, table, root);
+  const host = hostOfChange(context, name);
+  const there = await probeDestroyableFiles(host, table, root);
   if (there.length === 0) {
     say(`${name}: none of the credentials that may be destroyed is there`);
     return;
   }
   const machine = await checkPermission(context, name);
   const folder = join(session.archive, name);
-  const saved = await savedFiles(folder, { name, machine }, new Set(there.map(({ sha256 }) => sha256)));
+  const saved = await savedFiles(folder, { name, machine }, new Set(there.flatMap(archiveKeysOf)));
   if (saved === undefined) throw credentialsKept(name, `no archive of it in ${folder} is whole`);
-  const ours = there.filter(({ sha256 }) => saved.has(sha256));
+  const ours = there
+    .filter((file) => archiveKeysOf(file).some((key) => saved.has(key)))
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
   const contents = [...new Set(ours.map(({ sha256 }) => sha256))];
   const errors: string[] = [];
   for (let from = 0; from < contents.length; from += atOnce) {
     const now = contents.slice(from, from + atOnce);
     const files = ours.filter(({ sha256 }) => now.includes(sha256));
-    const { stderr } = await hostOfChange(context, name).run(destroyFilesScript(machine, files, root), {
+    const { stderr } = await host.run(destroyFilesScript(machine, files, root), {
       what: "destroying credentials",
       deadline: 30 + secondsPerFile * files.length,
     });
     errors.push(...lastLines(stderr, 3));
   }
-  const still = new Set((await filesThere(context, name, table, root)).map(({ path }) => path));
-  const left = ours.map(({ path }) => path).filter((path) => still.has(path));
+  const still = new Set((await probeDestroyableFiles(host, table, root)).map(({ path }) => path));
+  const left = ours.filter(({ path }) => still.has(path));
   if (left.length > 0) throw new Error(notDestroyed(name, left, errors));
   say(`${name}: ${ours.length} files with credentials are destroyed; the archives in ${folder} hold them`);
   const unsaved = there.filter((file) => !ours.includes(file)).map(({ path }) => path);
@@ -70,18 +77,17 @@ async function checkPermission({ session, learnt, change: wanted }: StepContext,
   return machine;
 }
 
-async function filesThere(
-  context: StepContext,
-  name: string,
-  table: readonly Credential[],
-  root: string,
-): Promise<HashedFile[]> {
-  const options = { what: "looking for credentials", deadline: 120, ok: "any" } as const;
-  const { stdout } = await hostOfChange(context, name).ask(hashedFilesScript(table, root), options);
-  const files = hashedFiles(stdout, table);
-  if (files === undefined) throw new Error(`${name}: what credentials are there is not known: its answer ended early`);
-  return files;
-}
+/**
+ * Users' kubeconfigs go first, since the master's own files show which servers are this cluster's. master-config.yaml
+ * is next: without it, no later backup of the half-emptied host is taken.
+ */
+const rankOf = ({ path }: HashedFile): number =>
+  isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
+
+/** An archive must hold the file under its own name, or a return could not put it back. */
+export const archiveKey = (path: string, sha256: string): string => `${sha256} ${path}`;
+const archiveKeysOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
+  [path, listedAs].map((name) => archiveKey(name, sha256));
 
 const howToGoOn =
   "run `pulumi up` again; or set openshift-masters:credentials to keep, and the next `pulumi up` reports the commands to do it by hand";
@@ -89,9 +95,9 @@ const howToGoOn =
 const credentialsKept = (name: string, why: string): Refusal =>
   new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${why}. Mend that and ${howToGoOn}`);
 
-const notDestroyed = (name: string, left: readonly string[], errors: readonly string[]): string =>
+const notDestroyed = (name: string, left: readonly HashedFile[], errors: readonly string[]): string =>
   `${left.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
-  `Destroy them there as root: ${sh`shred -u -- ${left.slice(0, 12)}`}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
+  `Destroy them there as root: ${shredFileCommands(left.slice(0, 12)).join("; ")}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
 
 /** The parts of a manifest that show which files its archive holds. */
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
@@ -100,7 +106,15 @@ const manifest = z.object({
   machineId: z.string(),
   sha256,
   takenAt: z.iso.datetime(),
-  entries: z.array(z.object({ sha256: sha256.optional() })),
+  entries: z.array(
+    z.object({
+      path: z.string(),
+      type: z.string(),
+      size: z.number(),
+      sha256: sha256.optional(),
+      target: z.string().optional(),
+    }),
+  ),
   encrypted: z.object({}).optional(),
   stored: z.object({ sha256 }).optional(),
 });
@@ -118,7 +132,7 @@ interface CandidateArchive {
  * Looks through the archives of a machine, the newest first, until each wanted file is found. Only one whose bytes are
  * what its manifest says counts.
  * @param folder of that host's archives
- * @param wanted sha256 of each file's content
+ * @param wanted the `archiveKey` of each file
  * @returns which of them are saved; undefined when no archive is whole
  */
 export async function savedFiles(
@@ -132,15 +146,24 @@ export async function savedFiles(
     if (data?.host !== name || data.machineId !== machine) continue;
     // without that the encrypted file could not be compared with anything
     if (data.encrypted !== undefined && data.stored === undefined) continue;
-    const holds = data.entries.flatMap((entry) => entry.sha256 ?? []).filter((hash) => wanted.has(hash));
+    const holds = restorableKeys(data.entries).filter((key) => wanted.has(key));
     listed.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds });
   }
   let saved: Set<string> | undefined;
   for (const candidate of listed.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
     const soFar = saved;
-    if (soFar !== undefined && candidate.holds.every((hash) => soFar.has(hash))) continue;
+    if (soFar !== undefined && candidate.holds.every((key) => soFar.has(key))) continue;
     if ((await hashFile(candidate.archive).catch(() => "")) !== candidate.sha256) continue;
     saved = new Set([...(saved ?? []), ...candidate.holds]);
   }
   return saved;
+}
+
+/** A hard link has the content of its target. */
+function restorableKeys(entries: z.infer<typeof manifest>["entries"]): string[] {
+  const files = new Map(entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
+  return entries.flatMap(({ path, type, target = "" }) => {
+    const { sha256: hash, size = 0 } = files.get(type === "link" ? target : path) ?? {};
+    return hash !== undefined && isRestorable(path, size) ? archiveKey(`/${path}`, hash) : [];
+  });
 }

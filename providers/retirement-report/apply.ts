@@ -3,10 +3,8 @@ import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { ownValue } from "../collections.ts";
 import { recordedDependents } from "../openshift/host/change-hosts.ts";
-import type { Unreachable } from "../openshift/host/facts.ts";
-import { askHost } from "../remote/host/host.ts";
-import { type Credential, credentialsOf } from "./credential-table.ts";
-import { type CredentialFacts, credentialFacts, credentialsScript } from "./find-credentials.ts";
+import { credentialsOf } from "./credential-table.ts";
+import { probeCredentials } from "./look-credentials.ts";
 import { type RetirementRecord, renderReport, retirementRecord } from "./record.ts";
 
 /** Never fails for the host: one that cannot be asked is reported as such. */
@@ -18,7 +16,10 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
     at: new Date().toISOString(),
     findings: step.findings,
     notSwept: step.notSwept,
-    seen: step.gone === undefined ? await lookForCredentials(context, step.host, table) : { unreachable: step.gone },
+    seen:
+      step.gone === undefined
+        ? await probeCredentials(hostOfChange(context, step.host), table)
+        : { unreachable: step.gone },
     backupDirectory,
     as: step.as,
     dependents: ownValue(recordedDependents(context.change), step.host),
@@ -26,16 +27,4 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
   });
   for (const line of renderReport(step.host, record)) context.say(line);
   return record;
-}
-
-function lookForCredentials(
-  context: StepContext,
-  name: string,
-  table: readonly Credential[],
-): Promise<CredentialFacts | Unreachable> {
-  if (table.length === 0) return Promise.resolve({ found: [], whole: true, openssl: true });
-  const options = { what: "looking for credentials", deadline: 60, limit: 2 ** 20 };
-  return askHost(hostOfChange(context, name), credentialsScript(table), options, (stdout) =>
-    credentialFacts(stdout, table),
-  );
 }

@@ -1,87 +1,53 @@
-/** The scripts that hash and destroy a host's credentials, and the commands for doing it by hand. */
-import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
-import { globExpression, quote, sh } from "../text/quote.ts";
-import type { Credential } from "./credential-table.ts";
-import { quoteGlob } from "./find-credentials.ts";
-
-/** A regular file on the host. */
-export interface HashedFile {
-  readonly path: string;
-  /** Its content's hash, hexadecimal. */
-  readonly sha256: string;
-}
-
-/** The most files of one look: a first master has some for every etcd member that was ever made. */
-const most = 5000;
-
-const relative = (path: string): string => path.replace(/^\//, "");
+/** The script that destroys a host's credentials, and the commands for doing it manually. */
+import { quote, sh } from "../text/quote.ts";
+import type { Credential, CredentialHandling } from "./credential-table.ts";
+import type { FoundCredential, HashedFile } from "./find-credentials.ts";
+import { localPathsShell } from "./local-paths-shell.ts";
 
 /**
- * Hashes the table's regular files; a link may point to anybody's file. @param root a prefix of all paths, for tests
+ * `destroy HASH PATH…`: files of one content go together. They may be one file with several names, and the first to go
+ * would change the others. Certificates are public and only removed, since openshift-ansible links the CA's certificate
+ * into every folder.
+ *
+ * `destroy_in_home HASH PATH`: a user can swap the file or its folder for a link at any time. So the file is opened
+ * once, and that open file is checked and overwritten.
  */
-export function hashedFilesScript(table: readonly Credential[], root = ""): string {
-  const files = table.flatMap((credential) => credential.files ?? []).map((glob) => quoteGlob(relative(glob)));
-  const folders = table.flatMap((credential) => credential.folders ?? []).map((path) => quote(relative(path)));
-  return scriptInParts(
-    sh`list() {
-cd ${`${root}/`} || return
-{ find ` +
-      `${files.join(" ")} -maxdepth 0 -type f -exec sha256sum -- {} +
-  find ${folders.join(" ")} -xdev -type f -exec sha256sum -- {} +; } 2>/dev/null | head -n ${most}
-echo end; }
-part files list`,
-  );
-}
-
-/** Whether the table has a path. */
-export function credentialMatcher(table: readonly Credential[]): (path: string) => boolean {
-  const globs = table.flatMap((credential) => credential.files ?? []).map(globExpression);
-  const folders = table.flatMap((credential) => credential.folders ?? []);
-  return (path) => globs.some((glob) => glob.test(path)) || folders.some((folder) => path.startsWith(`${folder}/`));
-}
-
-/** Reads the output of `hashedFilesScript`, taking only files of the table; undefined if it was cut off. */
-export function hashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
-  const lines = Buffer.from(answerParts(stdout).get("files")?.bytes ?? [])
-    .toString("latin1")
-    .split("\n")
-    .slice(0, most + 1);
-  if (!lines.includes("end")) return undefined;
-  const isMeant = credentialMatcher(table);
-  const files = lines.flatMap((line) => {
-    // sha256sum escapes names with a newline or backslash: such files are left to the administrator
-    const [, sha256 = "", path = ""] = /^([0-9a-f]{64}) {2}([ -~]{1,400})$/.exec(line) ?? [];
-    const isPath = path !== "" && path.split("/").every((part) => part !== "" && part !== "." && part !== "..");
-    return isPath && isMeant(`/${path}`) ? [[`/${path}`, sha256] as const] : [];
-  });
-  return [...new Map(files)].map(([path, sha256]) => ({ path, sha256 }));
-}
-
-/**
- * Destroys these files, each only if it is still what was hashed. Safe to run twice; what fails is said on standard
- * error. Files of one content go together: they may be one file with several names, and the first to go would change
- * the others. Certificates are public and only removed, since openshift-ansible links the authority's own one into
- * every folder.
- * @param machine the host's machine id; on another machine nothing is done, exit 3
- */
-export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
-  const contents = [...new Set(files.map(({ sha256 }) => sha256))];
-  const withContent = (hash: string) => files.filter(({ sha256 }) => sha256 === hash).map(({ path }) => relative(path));
-  return [
-    sh`cd ${`${root}/`} || exit 1
-[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machine} ] || { echo "this is another machine" >&2; exit 3; }`,
-    String.raw`destroy() {
+const destroyShell = String.raw`is_plain() { resolve "$1"
+  case $? in 1) return 1 ;; 2) printf '%s is not on a local file system\n' "$1" >&2; return 1 ;; esac
+  [ "$real" = "$1" ] && [ -f ".$1" ]; }
+has_hash() { [ "$(sha256sum <"$2" | cut -c 1-64)" = "$1" ]; }
+destroy() {
   hash=$1; shift
   for file; do
     shift
-    if [ -f "$file" ] && [ ! -L "$file" ] && printf '%s  %s
-' "$hash" "$file" | sha256sum -c --status 2>/dev/null; then set -- "$@" "$file"; fi
+    if is_plain "$file" && has_hash "$hash" ".$file"; then set -- "$@" ".$file"; fi
   done
   for file; do
     case $file in *.crt) rm -f -- "$file" ;; *) shred -u -- "$file" ;; esac
   done
-}`,
-    ...contents.map((hash) => sh`destroy ${hash} ${withContent(hash)}`),
+}
+destroy_in_home() (
+  is_plain "$2" && cd -P ".${"${2%/*}"}" && [ "$(pwd -P)" = "$root${"${2%/*}"}" ] || exit
+  file=./${"${2##*/}"}; open=/proc/self/fd/3
+  exec 3<"$file"
+  [ "$(readlink $open)" = "$root$2" ] && [ -f $open ] && [ "$(stat -Lc %h $open)" = 1 ] && has_hash "$1" $open &&
+    shred -- $open && rm -f -- "$file"
+)`;
+
+/**
+ * Destroys these files, each only if it is on a local file system and is still what was hashed. Safe to run twice; what
+ * fails is reported on standard error.
+ * @param machine the host's machine id; on another machine nothing is done, exit 3
+ */
+export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
+  const others = files.filter(({ inUserHome }) => !inUserHome);
+  const withContent = (hash: string) => others.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
+  return [
+    localPathsShell(root),
+    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machine} ] || { echo "this is another machine" >&2; exit 3; }`,
+    destroyShell,
+    ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
+    ...[...new Set(others.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${withContent(hash)}`),
     "exit 0",
   ].join("\n");
 }
@@ -89,30 +55,72 @@ export function destroyFilesScript(machine: string, files: readonly HashedFile[]
 /** Paths a command line names at most: an administrator pastes it. */
 const perCommand = 40;
 
-/** Commands that destroy all credentials, backups last. @param there the paths found; undefined: the whole table */
-export function destroyCommands(table: readonly Credential[], there: ReadonlySet<string> | undefined): string[] {
-  const commands = (lastUndo: boolean): string[] => {
-    const some = table.filter((credential) => (credential.lastUndo === true) === lastUndo);
-    const folders = some.flatMap((credential) => credential.folders ?? []).filter((path) => there?.has(path) ?? true);
-    if (there === undefined) {
-      const files = some.flatMap((credential) => credential.files ?? []);
-      return [...(files.length === 0 ? [] : [`shred -u -- ${files.join(" ")}`]), ...folders.map(emptied)];
-    }
-    const globs = some.flatMap((credential) => credential.files ?? []).map(globExpression);
-    const others = table
-      .filter((credential) => !some.includes(credential))
-      .flatMap((credential) => credential.files ?? [])
-      .map(globExpression);
-    const mine = [...there].filter(
-      (path) => globs.some((glob) => glob.test(path)) && (!lastUndo || !others.some((glob) => glob.test(path))),
-    );
-    return [...chunks(mine).map((paths) => sh`shred -u -- ${paths}`), ...folders.map(emptied)];
-  };
-  return [...commands(false), ...commands(true)];
-}
-
-const emptied = (folder: string): string => sh`find ${folder} -xdev -type f -exec shred -u -- {} +`;
 const chunks = (paths: readonly string[]): string[][] =>
   Array.from({ length: Math.ceil(paths.length / perCommand) }, (_, n) =>
     paths.slice(n * perCommand, (n + 1) * perCommand),
   );
+
+const shredFound = "-exec shred -u -- {} +";
+
+/** The command for a user's file first checks that the file has not become a link. */
+export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
+  ...chunks(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
+    (paths) => sh`shred -u -- ${paths}`,
+  ),
+  ...files
+    .filter(({ inUserHome }) => inUserHome)
+    .map(({ path }) => `${sh`[ "$(readlink -e ${path})" = ${path} ] && find ${path} -type f -links 1`} ${shredFound}`),
+];
+
+function commandsFor(found: readonly FoundCredential[], handling: CredentialHandling): string[] {
+  const items = found.filter((item) => item.handling === handling);
+  const folders = items.filter(({ files }) => files !== undefined).map(({ path, realPath = path }) => realPath);
+  return [
+    ...shredFileCommands(items.filter(({ files }) => files === undefined)),
+    ...folders.map((folder) => `find ${quote(folder)} -xdev -type f ${shredFound}`),
+  ];
+}
+
+/** Commands to paste as root on the host, for the items whose handling is `destroy`. */
+export const shredCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "destroy");
+
+/** The same for the backups and etcd's data on the host's own disks. */
+export const wipeCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "wipe");
+
+/** Quoted but for its asterisks. */
+const quoteGlob = (glob: string): string =>
+  glob
+    .split("*")
+    .map((piece) => (piece === "" ? "" : quote(piece)))
+    .join("*");
+
+/** Commands for a host that could not be checked, backups last. Its mounts are unknown, so find checks each file's. */
+export function uncheckedShredCommands(table: readonly Credential[]): string[] {
+  const certain = table.filter(({ review, content }) => review === undefined && content === undefined);
+  const onLocalDisk = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
+  return [certain.filter(({ lastUndo }) => !lastUndo), certain.filter(({ lastUndo }) => lastUndo)]
+    .flatMap((some) => chunks(some.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
+    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${onLocalDisk} ${shredFound}`);
+}
+
+const conditions = {
+  secret: "those that hold a cloud key or a password",
+  kubeconfig: "kubeconfigs that open only this cluster",
+  key: "private keys",
+} as const;
+
+/** What a plan shows: everything that destroying the table's credentials may touch. */
+export function plannedShredCommands(table: readonly Credential[]): string[] {
+  const certain = table.filter(({ content }) => content === undefined);
+  const conditional = table.flatMap(({ files = [], searched = [], content }) => {
+    if (content === undefined) return [];
+    const paths = [...files, ...searched.map((folder) => `${folder}/**`)];
+    const homes = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
+    return `shred -u -- ${paths.join(" ")}   # only ${conditions[content]}${homes}`;
+  });
+  return [
+    `shred -u -- ${certain.flatMap(({ files = [] }) => files).join(" ")}`,
+    ...certain.flatMap(({ folders = [] }) => folders).map((folder) => `find ${folder} -xdev -type f ${shredFound}`),
+    ...conditional,
+  ];
+}

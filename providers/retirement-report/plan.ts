@@ -4,7 +4,7 @@ import type { Change, Planner } from "../change/world.ts";
 import { leavesAs, leavingAs, staysAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { type RetiredAs, destroyableCredentials } from "./credential-table.ts";
-import { destroyCommands } from "./destroy-script.ts";
+import { plannedShredCommands } from "./destroy-script.ts";
 import { unsearchedPlaces } from "./findings-in-words.ts";
 import { leftoverFindings, staysOtherwise } from "./findings.ts";
 import type { Finding } from "./leftovers/finding.ts";
@@ -69,7 +69,7 @@ function destruction(host: string, change: Change): Step {
     do: "destroy-credentials",
     host,
     title: `destroy the credentials there that a verified archive in ${archive}/${host}/ here holds; ${directory}/${host}, /var/lib/etcd and ssh keys stay`,
-    commands: destroyCommands(destroyableCredentials(host, directory, retiredAs(host, change)), undefined),
-    notes: ["only what is there then, and only on the machine that left"],
+    commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
+    notes: ["only what is there then, only on the machine that left, and nothing on a network mount"],
   };
 }

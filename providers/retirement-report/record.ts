@@ -2,8 +2,15 @@
 import { groupBy } from "../collections.ts";
 import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
-import { type RetiredAs, type Rotation, credentialsOf, rotationAdvice } from "./credential-table.ts";
-import { destroyCommands } from "./destroy-script.ts";
+import {
+  type Credential,
+  type CredentialHandling,
+  type RetiredAs,
+  type Rotation,
+  credentialsOf,
+  rotationAdvice,
+} from "./credential-table.ts";
+import { shredCommands, uncheckedShredCommands, wipeCommands } from "./destroy-script.ts";
 import type { CredentialFacts } from "./find-credentials.ts";
 import { findingsInWords } from "./findings-in-words.ts";
 import { isLeftToPeople } from "./findings.ts";
@@ -20,6 +27,10 @@ export interface KeptCredential {
   readonly files?: number;
   /** Which rotation makes a copy of it worthless: a heading of docs/rotate.md. */
   readonly rotation: Rotation;
+  /** Absent in the records of earlier releases. */
+  readonly handling?: CredentialHandling;
+  /** Why a person must decide; only for `review`. */
+  readonly reason?: string;
 }
 
 export interface RetirementRecord {
@@ -80,35 +91,41 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     ...(host.dependents && { dependents: host.dependents.map((line) => escapeControls(line)) }),
   };
   if (!isReachable(seen)) {
-    const assumed = table.flatMap((of) =>
-      [...(of.files ?? []), ...(of.folders ?? [])].map((path) => ({ path, what: of.what, rotation: of.rotation })),
-    );
     return {
       ...common,
       reachable: false,
       seen: escapeControls(seen.unreachable),
-      credentials: assumed,
-      destroy: destroyCommands(table, undefined),
+      credentials: table.flatMap(assumedCredentials),
+      destroy: uncheckedShredCommands(table),
     };
   }
   const flaws = [
-    ...(seen.whole ? [] : ["its answer ended early"]),
+    ...(seen.whole ? [] : ["its answer or the search was cut short, so there may be more"]),
     ...(seen.openssl ? [] : ["it has no openssl: until when the certificates are valid is not known"]),
   ];
   return {
     ...common,
     reachable: true,
     ...(flaws.length === 0 ? {} : { seen: flaws.join("; ") }),
-    credentials: seen.found.map(({ of, path, files, subject, notAfter }) => ({
+    credentials: seen.found.map(({ of, path, files, subject, notAfter, handling, reason }) => ({
       path,
       what: of.what,
       rotation: of.rotation,
+      handling,
+      ...(reason === undefined ? {} : { reason }),
       ...(subject === undefined ? {} : { subject }),
       ...(notAfter === undefined ? {} : { notAfter }),
       ...(files === undefined ? {} : { files }),
     })),
-    destroy: destroyCommands(table, new Set(seen.found.map(({ path }) => path))),
+    destroy: [...shredCommands(seen.found), ...wipeCommands(seen.found)],
   };
+}
+
+function assumedCredentials(credential: Credential): KeptCredential[] {
+  const { what, rotation, files = [], folders = [], content, lastUndo } = credential;
+  const reason = credential.review ?? (content && "its content could not be checked");
+  const handling = reason === undefined ? (lastUndo ? "wipe" : "destroy") : "review";
+  return [...files, ...folders].map((path) => ({ path, what, rotation, handling, ...(reason && { reason }) }));
 }
 
 /** As it is printed at the end of the run; one line each. */
@@ -148,14 +165,16 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
 
 const headOf = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
-    ? "The credentials on it were destroyed; left are backups and etcd's data, ssh keys, and what no archive of it holds"
+    ? "The credentials on it were destroyed; left are backups and etcd's data, files to review, and what no archive of it holds"
     : "Retiring ended none of the credentials on it; these are there now";
 
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
 /** One line for each kind, with the latest end of its certificates. */
 function grouped(kept: readonly KeptCredential[]): string[] {
-  return [...groupBy(kept, ({ what }) => what)].map(([what, some]) => {
+  const kindOf = ({ what, reason }: KeptCredential): string =>
+    reason === undefined ? what : `${what} (review: ${reason})`;
+  return [...groupBy(kept, kindOf)].map(([what, some]) => {
     const ends = some.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(some.flatMap(({ subject }) => subject ?? []))];
     const paths = some.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));

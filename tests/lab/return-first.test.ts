@@ -3,15 +3,37 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
+import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
 import { assertMembers, assertNothingToDo, besideClients } from "./members.ts";
 import { assertBack, editedFilesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, faultsMetIn, runScriptOn } from "./stack.ts";
 
 const stay = ["master-1", "master-2", "master-3"];
 const others = [...stay, "lb-0", "lb-1", "node-0"];
-const listCredentials = `find /etc/origin/master /etc/origin/node /etc/etcd /root/.kube/config -type f \\
-  \\( -name '*.key' -o -name '*config' -o -name htpasswd -o -name master-config.yaml \\) \\
-  -printf '%m %U:%G ' -exec sha256sum {} \\; | sort -k 4`;
+const listCredentials = `find /etc/origin /etc/etcd /etc/sysconfig /root/.kube /home -type f \\
+  \\( -name '*.key' -o -name '*config' -o -name 'htpasswd*' -o -name '*-config.yaml*' -o -name '*.tgz' -o -name '*_key' \\
+  -o -name master.env -o -name origin-node \\) -printf '%m %U:%G ' -exec sha256sum {} \\; | sort -k 4`;
+
+const twoClusters = "/home/dev/.kube/config";
+
+/** What openshift-ansible and people leave on a master. The archive has only one name of a hard link as a file. */
+const plantCredentials = `set -e; cd /etc/origin
+mkdir -p generated-configs/a master/named_certificates ansible-service-broker
+ln master/master.server.key generated-configs/a/
+useradd --create-home dev
+for user in ops dev; do
+  install -d -m 700 -o $user -g $user /home/$user/.kube
+  install -m 700 -o $user -g $user master/admin.kubeconfig /home/$user/.kube/config
+done
+sed -i 's|^clusters: .|&{name: other, cluster: {server: "https://other.example.org"}}, |' ${twoClusters}
+cp master/admin.kubeconfig master/bootstrap.kubeconfig
+cp master/admin.key master/named_certificates/shop_key
+cp master/admin.key ansible-service-broker/client_key
+cp master/htpasswd master/htpasswd.123.2019-01-01@10:00:00~
+echo 'secret: LABCANARYencryption' >master/encryption-config.yaml
+echo AWS_SECRET_ACCESS_KEY=LABCANARYcloud | tee -a /etc/sysconfig/origin-node >>master/master.env
+tar -czf /etc/etcd/etcd-server-certificate-backup-1.tgz -C /etc/etcd server.key
+tar -czf master-cert-config-backup-1.tgz master/admin.key`;
 
 test("the first master comes back from its archive, and is the first again", async () => {
   await resetLab({ masters: 4 });
@@ -19,13 +41,24 @@ test("the first master comes back from its archive, and is the first again", asy
     text.replace(/^ {2}openshift-masters:acknowledge/m, "  openshift-masters:credentials: destroy\n$&"),
   );
   assertSucceeded(await stack.up());
-  // as openshift-ansible does it: the archive has only one of the two names as a file
-  const links = "cd /etc/origin && mkdir -p generated-configs/a && ln master/master.server.key generated-configs/a/";
-  assertSucceeded(await runScriptOn("master-0", links));
+  assertSucceeded(await runScriptOn("master-0", plantCredentials));
   const [config, files] = [readFileSync(stack.config, "utf8"), await editedFilesOn(others)];
   const credentials = (await runScriptOn("master-0", listCredentials)).output;
   assertSucceeded(await stack.drop("master-0").up());
   assert.equal((await runScriptOn("master-0", "ls /etc/origin/master/*.key 2>/dev/null")).output, "");
+  const { report } = (await stack.outputs()) as { report: Record<string, RetirementRecord> };
+  const record = report["master-0.example.com"] ?? assert.fail("no report");
+  assert.equal(record.seen, undefined);
+  assert.deepEqual(
+    record.credentials.map(({ path, handling }) => [path, handling]),
+    [
+      [twoClusters, "review"],
+      ["/backup/master-0.example.com", "wipe"],
+      ["/var/lib/etcd", "wipe"],
+    ],
+  );
+  const secrets = "grep -rlE 'LABCANARY|PRIVATE KEY|client-key-data' /etc/origin /etc/etcd /etc/sysconfig /root /home";
+  assert.equal((await runScriptOn("master-0", secrets)).output, `${twoClusters}\n`);
   stack.edit(() => config);
   await besideClients("the first master comes back", stay, async () => {
     await stack.killedBy("MasterReturn:restore-credentials:in:kill-engine");

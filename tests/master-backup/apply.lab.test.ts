@@ -30,7 +30,7 @@ import { type ArchiveOptions, takeArchive } from "../../providers/master-backup/
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { savedFiles } from "../../providers/retirement-report/apply-destroy-credentials.ts";
+import { archiveKey, savedFiles } from "../../providers/retirement-report/apply-destroy-credentials.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { waitUntil } from "../remote/until.ts";
@@ -523,7 +523,9 @@ describe("encrypted copies", () => {
   test("whether it holds a file is known without the key, as long as it is whole", async () => {
     const { open } = await keys();
     const machine = readFileSync("/etc/machine-id", "utf8").trim();
-    const hashes = ["a\n", "s\n", "never there"].map((text) => createHash("sha256").update(text).digest("hex"));
+    const hashes = Object.entries({ hard: "s\n", "real/s": "s\n", größe: "s\n", noise: "never there" }).map(
+      ([path, text]) => archiveKey(join(tree, path), createHash("sha256").update(text).digest("hex")),
+    );
     for (const encryption of [undefined, await readEncryption(open)]) {
       const archive = join(root, `own-${encryption === undefined ? "plain" : "sealed"}`);
       const record = await takeArchive(host, order(`own-${encryption === undefined ? 1 : 2}`, { archive, encryption }));

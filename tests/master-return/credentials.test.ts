@@ -1,7 +1,7 @@
 /** Which credentials are taken from which archive; the archives are tar's own. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -12,8 +12,8 @@ import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
 import type { LookAccess } from "../../providers/change/look-access.ts";
 import { readArchivedFiles } from "../../providers/master-return/look-archives.ts";
 import { lookAtCredentials } from "../../providers/master-return/look-credentials.ts";
-import type { CommandOptions } from "../../providers/remote/host/host.ts";
-import { changeWithout, master, probed } from "../change/world.ts";
+import { changeWithout, master } from "../change/world.ts";
+import { CredentialTree } from "../retirement-report/credential-tree.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "return-credentials-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -35,13 +35,19 @@ cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
 }
 
 /** On a host that has only a.key left. */
-function missingOn(name: string, place = "absent"): ReturnType<typeof lookAtCredentials> {
-  const stdout = probed({ files: `${"0".repeat(64)}  etc/origin/master/a.key\nend\n` });
-  const ask = (_script: string, { stdin }: CommandOptions) =>
-    Promise.resolve({ stdout: stdin ? `0 ${place}\n1 ${place}\n` : stdout });
-  const session = { settings, archive: folder, host: () => ({ ask }) };
+async function missingOn(name: string, isLinked = false): ReturnType<typeof lookAtCredentials> {
+  const tree = new CredentialTree({ "/etc/origin/master/a.key": "secret\n" });
+  if (isLinked) {
+    renameSync(tree.path("/etc/origin/master"), tree.path("/etc/origin/moved"));
+    symlinkSync("moved", tree.path("/etc/origin/master"));
+  }
+  const session = { settings, archive: folder, host: () => tree.remote() };
   const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine: "ab" } as const;
-  return lookAtCredentials(session as unknown as LookAccess, name, returning);
+  try {
+    return await lookAtCredentials(session as unknown as LookAccess, name, returning, tree.root);
+  } finally {
+    tree.remove();
+  }
 }
 
 test("what is missing comes from the newest whole archive of that machine, a hard link as a file", async () => {
@@ -72,5 +78,5 @@ test("without an archive, or with an altered one, the reason is told", async () 
 
 test("a file that cannot be restored in its place is refused in the preview", async () => {
   await archived(master(5), 2025);
-  assert.match(JSON.stringify(await missingOn(master(5), "through")), /"unknown":.* reached through a link/);
+  assert.match(JSON.stringify(await missingOn(master(5), true)), /"unknown":.* reached through a link/);
 });

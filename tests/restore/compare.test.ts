@@ -241,3 +241,10 @@ test("the SDN's state is restored only if it is selected by name", () => {
   assert.deepEqual([chosen.map(({ path }) => path), leftOut.length], [["etc/origin/a"], 2]);
   assert.deepEqual(chooseEntries([cni, database], { files: [`/${cni.path}`], skipLinks: false }).chosen, [cni]);
 });
+
+test("a restore leaves out a user's kubeconfig, but not root's", () => {
+  const entries = [file("home/ops/.kube/config"), file("root/.kube/config")];
+  const { chosen, leftOut } = chooseEntries(entries, { files: [], skipLinks: false });
+  assert.deepEqual(chosen, entries.slice(1));
+  assert.match(leftOut.join(), /^\/home\/ops\/\.kube\/config: it is in a user's home folder/);
+});

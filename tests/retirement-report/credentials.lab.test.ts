@@ -11,10 +11,11 @@ import { credentialTable, rotationAdvice } from "../../providers/retirement-repo
 import { credentialFacts, credentialsScript } from "../../providers/retirement-report/find-credentials.ts";
 import { printedProbe, probed } from "../change/world.ts";
 import { PlayedHost, shells, syntaxOf } from "../openshift/played-host.ts";
+import { listingTools, localMounts } from "./credential-tree.ts";
 
 const name = "master-3.example.com";
 const table = credentialTable(name, "/backup");
-const host = new PlayedHost(["wc", "find", "dirname", "openssl"]);
+const host = new PlayedHost([...listingTools, "openssl"]);
 const tree = (path: string): string => host.at("root", path);
 
 /** A certificate with its key; gives both texts. */
@@ -33,6 +34,7 @@ function certificate(path: string, subject: string): { key: string; crt: string 
 const b64 = (text: string): string => Buffer.from(text).toString("base64");
 
 before(() => {
+  for (const root of ["root", "nothing"]) host.file(`${root}/proc/mounts`, localMounts);
   const admin = certificate("etc/origin/master/admin", "/O=system:masters/CN=system:admin");
   const block = `apiVersion: v1\nusers:\n- name: u\n  user:\n    client-certificate-data: ${b64(admin.crt)}\n    client-key-data: ${b64(admin.key)}\n`;
   const flow = `users: [{name: u, user: {client-certificate-data: "${b64(admin.crt)}", client-key-data: ${b64(admin.key)}}}]\n`;
@@ -80,8 +82,7 @@ describe("a host with keys", () => {
           ["/etc/origin/node/node.kubeconfig", `CN=system:node:${name},O=system:nodes`],
           ["/etc/origin/node/made.key", `CN=system:node:${name},O=system:nodes`],
           ["/etc/origin/node/certificates/kubelet-client-1.pem", `CN=system:node:${name},O=system:nodes`],
-          ["/etc/origin/node/certificates/kubelet-client-current.pem", `CN=system:node:${name},O=system:nodes`],
-          ["/etc/origin/master/named_certificates/shop.key", ""],
+          ["/etc/origin/master/named_certificates", 1],
           ["/etc/origin/master/master-config.yaml", ""],
           ["/etc/origin/master/htpasswd", ""],
           [`/backup/${name}`, 1],
@@ -97,11 +98,11 @@ describe("a host with keys", () => {
     it(`${shell} takes it`, () => assert.equal(syntaxOf(credentialsScript(table), shell), ""));
   }
   it("without openssl: what is there, and that nobody could look into it", async () => {
-    const bare = new PlayedHost(["wc", "find", "dirname"]);
+    const bare = new PlayedHost(listingTools);
     try {
       const { stdout } = await bare.run(credentialsScript(table, host.at("root")));
       const { found, openssl } = credentialFacts(stdout, table);
-      assert.deepEqual([openssl, found.length, found[0]?.subject], [false, 17, undefined]);
+      assert.deepEqual([openssl, found.length, found[0]?.subject], [false, 16, undefined]);
     } finally {
       bare.remove();
     }
@@ -138,24 +139,23 @@ describe("an answer that is not to be trusted", () => {
     );
   });
   it("no more than the answer's first lines are read; one that ended early is no whole one", () => {
-    const long = Array.from({ length: 9000 }, (_, n) => `file 0 /${n}`);
-    assert.equal(read(...long).length, 3000);
+    const long = Array.from({ length: 11_000 }, (_, n) => `file 0 /${n}`);
+    assert.equal(read(...long).length, 10_000);
     assert.equal(credentialFacts("", table).whole, false);
   });
 });
 
 describe("docs/rotate.md", () => {
   const page = readFileSync(join(import.meta.dirname, "../../docs/rotate.md"), "utf8");
-  const named = credentialTable("<host>", "<backup.directory>").flatMap(({ files = [], folders = [] }) => [
-    ...files,
-    ...folders,
-  ]);
+  const named = credentialTable("<host>", "<backup.directory>").flatMap(
+    ({ files = [], folders = [], searched = [] }) => [...searched, ...files, ...folders],
+  );
   it("names every path of the table", () => {
     for (const path of named) assert.ok(page.includes(`\`${path}\``), path);
   });
   it("and no other path as a credential", () => {
     const section = /^## What is on the host\?$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
-    const documented = [...section.matchAll(/`(\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
+    const documented = [...section.matchAll(/`(~?\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
     assert.deepEqual(
       documented.filter((path) => !named.includes(path ?? "")),
       [],

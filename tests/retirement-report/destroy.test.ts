@@ -4,7 +4,17 @@
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { existsSync, linkSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
@@ -18,11 +28,8 @@ import { ifReachable, isReachable } from "../../providers/openshift/host/facts.t
 import { destroyCredentials } from "../../providers/retirement-report/apply-destroy-credentials.ts";
 import { destroyableCredentials } from "../../providers/retirement-report/credential-table.ts";
 import { objectionToDestroying } from "../../providers/retirement-report/destroy-objections.ts";
-import {
-  destroyFilesScript,
-  hashedFiles,
-  hashedFilesScript,
-} from "../../providers/retirement-report/destroy-script.ts";
+import { destroyFilesScript } from "../../providers/retirement-report/destroy-script.ts";
+import { hashedFiles, hashedFilesScript } from "../../providers/retirement-report/find-credentials.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";
 import { retirementReport } from "../../providers/retirement-report/resource.ts";
 import {
@@ -37,6 +44,7 @@ import {
   worldAfter,
 } from "../change/world.ts";
 import { PlayedHost, shells } from "../openshift/played-host.ts";
+import { listingTools, localMounts, ownAuthority, stockKubeconfig } from "./credential-tree.ts";
 
 const name = master(3);
 const table = destroyableCredentials(name, "/backup");
@@ -64,7 +72,8 @@ const saved = {
   "/etc/origin/node/certificates/kubelet-client-1.pem": "node",
   "/etc/etcd/generated_certs/etcd-a/server.key": "server",
   "/etc/etcd/generated_certs/etcd-a/ca.crt": "public",
-  "/root/.kube/config": "admin",
+  "/root/.kube/config": stockKubeconfig,
+  "/etc/origin/openshift-backup-1.tgz": "keys",
 };
 const unsaved = { "/root/.docker/config.json": "made since" };
 const notOurs = {
@@ -73,7 +82,8 @@ const notOurs = {
   "/root/.ssh/id_rsa": "ssh",
   "/root/.ssh/authorized_keys": "who may log in",
   [`/backup/${name}/x.tar.gz`]: "backup",
-  "/etc/origin/openshift-backup-1.tgz": "backup",
+  "/proc/mounts": localMounts,
+  "/etc/origin/master/ca.crt": ownAuthority,
   "/var/lib/etcd/member/snap/db": "db",
   "/etc/pki/shop.key": "elsewhere",
 };
@@ -86,10 +96,24 @@ const there = (paths: object): string[] => Object.keys(paths).filter((path) => e
 const archive = (): string => host.at("archive", name, `${name}-20261123-101500-abc123.tar.gz`);
 
 /** An archive with its manifest, as `master-backup/apply.ts` writes it. */
-function archived(contents: readonly string[], more: object = {}, file = archive()): void {
+function archived(files: Readonly<Record<string, string>>, more: object = {}, file = archive()): void {
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, `archive of ${contents.join()}`);
-  const entries = contents.map((text) => ({ path: "etc/x", type: "file", sha256: sha256(text) }));
+  writeFileSync(file, `archive of ${Object.keys(files).join()}`);
+  const entries = [
+    ...Object.entries(files).map(([path, text]) => ({
+      path: path.slice(1),
+      type: "file",
+      size: 1,
+      sha256: sha256(text),
+    })),
+    {
+      path: "etc/etcd/generated_certs/linked.crt",
+      type: "link",
+      size: 0,
+      target: "etc/etcd/generated_certs/etcd-a/ca.crt",
+    },
+    { path: "etc/etcd/generated_certs/linked.key", type: "link", size: 0, target: "etc/origin/master/ca.key" },
+  ];
   const whole = sha256(readFileSync(file, "utf8"));
   const manifest = { host: name, machineId: machine, sha256: whole, takenAt: "2026-11-23T10:15:00.000Z", entries };
   writeFileSync(`${file}.json`, JSON.stringify({ ...manifest, ...more }));
@@ -119,13 +143,13 @@ const destroy = (world?: World, more?: object): Promise<void> =>
 
 beforeEach(() => {
   lines = [];
-  host = new PlayedHost(["find", "sha256sum", "shred"]);
+  host = new PlayedHost(listingTools);
   for (const [path, text] of Object.entries({ ...saved, ...unsaved, ...notOurs })) host.file(`root${path}`, text);
   symlinkSync("kubelet-client-1.pem", at("/etc/origin/node/certificates/kubelet-client-current.pem"));
   symlinkSync(at("/etc/pki/shop.key"), at("/etc/origin/master/named_certificates/linked.key"));
   linkSync(at("/etc/etcd/ca/ca.crt"), at("/etc/etcd/generated_certs/linked.crt"));
   linkSync(at("/etc/origin/master/ca.key"), at("/etc/etcd/generated_certs/linked.key"));
-  archived(Object.values(saved));
+  archived(saved);
 });
 afterEach(() => {
   host.remove();
@@ -138,7 +162,7 @@ describe("on the host", () => {
     assert.deepEqual(there(unsaved), Object.keys(unsaved));
     for (const [path, text] of Object.entries(notOurs)) assert.equal(readFileSync(at(path), "utf8"), text, path);
     assert.deepEqual(lines, [
-      `${name}: 10 files with credentials are destroyed; the archives in ${host.at("archive", name)} hold them`,
+      `${name}: 11 files with credentials are destroyed; the archives in ${host.at("archive", name)} hold them`,
       `${name}: left there, since no archive holds them: /root/.docker/config.json`,
     ]);
     host.file("root/root/.docker/config.json", "made since");
@@ -154,15 +178,15 @@ describe("on the host", () => {
   });
   it("nothing is there: nobody need permit anything", async () => {
     host.remove();
-    host = new PlayedHost(["find", "sha256sum"]);
-    mkdirSync(root());
+    host = new PlayedHost(listingTools);
+    host.file("root/proc/mounts", localMounts);
     await destroy(before.world);
     assert.deepEqual(lines, [`${name}: none of the credentials that may be destroyed is there`]);
   });
   it("what cannot be destroyed is told, with the command", async () => {
     host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
     await assert.rejects(destroy(), ({ message }: Error) => {
-      assert.match(message, /^8 files with credentials are still on master-3\.example\.com \(shred: .*not permitted/);
+      assert.match(message, /^9 files with credentials are still on master-3\.example\.com \(shred: .*not permitted/);
       assert.match(
         message,
         /Destroy them there as root: shred -u -- .*'\/etc\/origin\/master\/named_certificates\/the/,
@@ -173,7 +197,7 @@ describe("on the host", () => {
   for (const shell of shells)
     it(`by ${shell}: on another machine, or with another content, nothing is touched`, async () => {
       const files = hashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
-      assert.equal(files.length, 11);
+      assert.equal(files.length, 12);
       const other = await host.run(destroyFilesScript("0".repeat(32), files, root()), shell);
       assert.deepEqual([other.code, other.stderr], [3, "this is another machine\n"]);
       const changed = files.map(({ path }) => ({ path, sha256: sha256("before") }));
@@ -184,14 +208,46 @@ describe("on the host", () => {
       });
       assert.deepEqual(there(saved), Object.keys(saved));
     });
+  it("a file stays if the archive has its content only under another name", async () => {
+    host.file("root/etc/origin/master/copy.key", "ca key");
+    await destroy();
+    assert.equal(host.read("root/etc/origin/master/copy.key"), "ca key");
+  });
+  it("a file stays if its folder has become a network mount since it was listed", async () => {
+    const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
+    host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
+    const { stderr } = await host.run(destroyFilesScript(machine, files, root()));
+    assert.deepEqual(there(saved), ["/root/.kube/config"]);
+    assert.match(stderr, /^\/root\/\.kube\/config is not on a local file system$/m);
+  });
+  for (const shell of shells)
+    it(`by ${shell}: a user's file is overwritten, but not through a link that was made since`, async () => {
+      const path = "/home/ops/.kube/config";
+      const script = destroyFilesScript(machine, [{ path, sha256: sha256("same"), inUserHome: true }], root());
+      const victim = host.file("root/opt/config", "same");
+      const links = [
+        () => symlinkSync(dirname(victim), dirname(at(path))),
+        () => (mkdirSync(dirname(at(path))), symlinkSync(victim, at(path))),
+        () => (mkdirSync(dirname(at(path))), linkSync(victim, at(path))),
+      ];
+      mkdirSync(at("/home/ops"), { recursive: true });
+      for (const link of links) {
+        link();
+        await host.run(script, shell);
+        assert.equal(readFileSync(victim, "utf8"), "same");
+        rmSync(dirname(at(path)), { recursive: true });
+      }
+      const open = openSync(host.file(at(path), "same"), "r");
+      assert.equal((await host.run(script, shell)).stderr, "");
+      assert.deepEqual([existsSync(at(path)), readFileSync(open, "latin1").startsWith("same")], [false, false]);
+      closeSync(open);
+    });
   it("a host cannot name a file that the table does not mean", () => {
-    const lines = [
-      "etc/passwd",
-      "root/.ssh/authorized_keys",
-      "etc/etcd/generated_certs/../../passwd",
-      "etc/etcd/peer.key",
-    ];
-    const files = [...lines.map((path) => `${sha256("")}  ${path}`), "end"].join("\n");
+    const paths = ["/etc/passwd", "/root/.ssh/authorized_keys", "/etc/etcd/../passwd", "/etc/etcd/peer.key"];
+    const files = [
+      ...paths.map((path) => `file 0 ${path}\nsha256 ${sha256("")}`),
+      `folder 0 1 /etc/origin/logging\nheld ${sha256("")}  ./etc/shadow\nend`,
+    ].join("\n");
     assert.deepEqual(hashedFiles(probed({ files }), table), [{ path: "/etc/etcd/peer.key", sha256: sha256("") }]);
     assert.equal(hashedFiles(probed({ files: "" }), table), undefined);
   });
@@ -215,7 +271,7 @@ describe("nothing is destroyed", () => {
     writeFileSync(archive(), "altered");
     await refused(/no archive of it in .* is whole/);
     const older = host.at("archive", name, `${name}-20261120-101500-abc123.tar.gz`);
-    archived(["ca key"], { takenAt: "2026-11-20T10:15:00.000Z" }, older);
+    archived({ "/etc/origin/master/ca.key": "ca key" }, { takenAt: "2026-11-20T10:15:00.000Z" }, older);
     await destroy();
     assert.deepEqual(
       Object.keys(saved).filter((path) => !existsSync(at(path))),
@@ -223,7 +279,7 @@ describe("nothing is destroyed", () => {
     );
   });
   it("by the archive of another machine", async () => {
-    archived(Object.values(saved), { machineId: "0".repeat(32) });
+    archived(saved, { machineId: "0".repeat(32) });
     await refused(/no archive of it/);
   });
   it("before the host has left", () => refused(/it is still the etcd member/, before.world));
@@ -300,7 +356,9 @@ describe("the plan", () => {
     const commands = first?.commands?.join("\n") ?? "";
     assert.match(commands, /^shred -u -- \/etc\/origin\/master\/admin\.kubeconfig /);
     assert.match(commands, /^find \/etc\/etcd\/generated_certs -xdev -type f -exec shred -u -- \{\} \+$/m);
-    assert.doesNotMatch(commands, /\.ssh|\/backup|-backup-|\/var\/lib\/etcd/);
+    assert.match(commands, /^shred -u -- ~\/\.kube\/config\* .*in every home folder$/m);
+    assert.match(commands, /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* +# only private keys$/m);
+    assert.doesNotMatch(commands, /\.ssh|\/backup|\/tmp|\/var\/lib\/etcd/);
   });
   it("with keep, or for a host that cannot be reached, it only reports", () => {
     for (const [world, of] of [
@@ -313,17 +371,9 @@ describe("the plan", () => {
       );
   });
   it("the backup of the host that leaves holds what lies elsewhere, and only that one's", () => {
-    const mounted = planBackups(before.world, change).map((step) => step.mounted);
-    assert.deepEqual(mounted[0]?.slice(-3), [
-      "/root/.kube/config",
-      "/var/lib/origin/.docker/config.json",
-      "/root/.docker/config.json",
-    ]);
-    assert.deepEqual([...mounted.slice(1)], [[], [], []]);
-    assert.deepEqual(
-      planBackups(before.world, keeps).map((step) => step.mounted),
-      [[], [], [], []],
-    );
+    const backups = (of: Change) => planBackups(before.world, of).map((step) => step.withCredentials === true);
+    assert.deepEqual(backups(change), [true, false, false, false]);
+    assert.deepEqual(backups(keeps), [false, false, false, false]);
   });
   it("its line on the page says so", () => {
     const line = (of: Change) => retirementReport.brief(planReport(before.world, of), before.world, of).on;

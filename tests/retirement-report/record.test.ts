@@ -13,13 +13,14 @@ const of = (path: string) =>
 const found = (path: string, more: Partial<FoundCredential> = {}, entry = path): FoundCredential => ({
   path,
   of: of(entry),
+  handling: of(entry).lastUndo ? "wipe" : "destroy",
   ...more,
 });
 const admin = { subject: "CN=system:admin,O=system:masters", notAfter: "2028-11-22T10:00:00.000Z" };
 const seen: CredentialFacts = {
   found: [
     found("/etc/origin/master/admin.kubeconfig", admin),
-    found("/root/.kube/config", { ...admin, notAfter: "2027-01-01T00:00:00.000Z" }),
+    found("/root/.kube/config", { ...admin, notAfter: "2027-01-01T00:00:00.000Z" }, "/etc/origin/master/admin.key"),
     found("/etc/origin/node/certificates/it's.pem", {}, "/etc/origin/node/certificates/*.pem"),
     found("/etc/etcd/generated_certs", { files: 12 }),
     found(`/backup/${name}`, { files: 3 }),
@@ -60,12 +61,14 @@ describe("a host that was looked at", () => {
           path: "/etc/origin/master/admin.kubeconfig",
           what: "cluster administrator, may do everything",
           rotation: "OpenShift's CA",
+          handling: "destroy",
           ...admin,
         },
         {
           path: "/root/.kube/config",
           what: "cluster administrator, may do everything",
           rotation: "OpenShift's CA",
+          handling: "destroy",
           ...admin,
           notAfter: "2027-01-01T00:00:00.000Z",
         },
@@ -73,20 +76,29 @@ describe("a host that was looked at", () => {
           path: "/etc/origin/node/certificates/it's.pem",
           what: "the node itself, may register again and read what its pods may",
           rotation: "OpenShift's CA",
+          handling: "destroy",
         },
         {
           path: "/etc/etcd/generated_certs",
           what: "etcd client or member, reads and writes every Secret",
           rotation: "etcd's CA",
+          handling: "destroy",
           files: 12,
         },
         {
           path: `/backup/${name}`,
           what: "backups: all of the above, and all of etcd",
           rotation: "All of it",
+          handling: "wipe",
           files: 3,
         },
-        { path: "/var/lib/etcd", what: "etcd's data as it was, every Secret in it", rotation: "All of it", files: 9 },
+        {
+          path: "/var/lib/etcd",
+          what: "etcd's data as it was, every Secret in it",
+          rotation: "All of it",
+          handling: "wipe",
+          files: 9,
+        },
       ],
       destroy: [
         String.raw`shred -u -- /etc/origin/master/admin.kubeconfig /root/.kube/config '/etc/origin/node/certificates/it'\''s.pem'`,
@@ -128,7 +140,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
   it("an answer that is not whole, or without openssl, is told as such", () =>
     assert.match(
       messageFrom({ seen: { ...seen, whole: false, openssl: false } }),
-      /there now \(its answer ended early; it has no openssl: .*\):/,
+      /there now \(its answer or the search was cut short, .*; it has no openssl: .*\):/,
     ));
   it("nothing is there: nothing to destroy and nothing to rotate", () =>
     assert.equal(
@@ -154,21 +166,11 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
       [40, 40, 10],
     );
   });
-  it("every file of the table is destroyed once, and the last undo last", () => {
-    const all = table.flatMap((entry) => [
-      ...(entry.files ?? []).map((path) => ({ path: path.replaceAll("*", "x"), of: entry })),
-      ...(entry.folders ?? []).map((path) => ({ path, of: entry, files: 1 })),
-    ]);
-    const { destroy } = retirementRecord(retiredHost({ seen: { ...seen, found: all } }));
-    for (const { path } of all) {
-      const with1 = destroy.filter((command) => command.split(" ").includes(path));
-      assert.equal(with1.length, 1, path);
-    }
-    const firstUndo = destroy.findIndex((command) => command.includes("-backup-") || command.includes("/backup/"));
-    assert.ok(
-      destroy.slice(firstUndo).every((command) => /backup|\/var\/lib\/etcd/.test(command)),
-      destroy.join("\n"),
-    );
+  it("an item to review has its reason, and no command", () => {
+    const item = found(`/backup/${name}`, { handling: "review", reason: "it is on NFS" });
+    const record = retirementRecord(retiredHost({ seen: { ...seen, found: [item] } }));
+    assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
+    assert.match(renderReport(name, record).join("\n"), /all of etcd \(review: it is on NFS\): \/backup/);
   });
 });
 
@@ -181,11 +183,13 @@ describe("a host that is gone", () => {
       gone.credentials.map(({ path }) => path),
       all,
     );
-    assert.match(
-      gone.destroy[0] ?? "",
-      /^shred -u -- \/etc\/origin\/master\/admin\.kubeconfig .* \/etc\/origin\/node\/certificates\/\*\.pem/,
-    );
-    assert.equal(gone.destroy.at(-1), "find /var/lib/etcd -xdev -type f -exec shred -u -- {} +");
+  });
+  it("gets commands that check the file system, backups last, and none for what a person must check", () => {
+    for (const command of gone.destroy)
+      assert.match(command, /^find \/.* -xdev -type f \\\( -fstype xfs .* -exec shred/);
+    assert.match(gone.destroy.at(-1) ?? "", /^find \/backup\/master-3\.example\.com \/var\/lib\/etcd -xdev/);
+    for (const { path, handling } of gone.credentials)
+      assert.equal(gone.destroy.join(" ").split(" ").includes(path), handling !== "review", path);
   });
   it("and told so, with every rotation", () => {
     const text = renderReport(name, gone).join("\n");

@@ -7,6 +7,7 @@ import { credentialFacts, credentialsScript } from "../../providers/retirement-r
 import { hostLeftovers, hostLeftoversScript } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
+import { CredentialTree } from "./credential-tree.ts";
 
 describe("the scripts over a real sshd", () => {
   let sshd: Sshd;
@@ -25,6 +26,11 @@ describe("the scripts over a real sshd", () => {
     const words = hostPatterns("master-3.no-such-host.example.com", "203.0.113.21");
     assert.deepEqual(hostLeftovers(await run(hostLeftoversScript([words])), ["x"]).cut, "");
     const table = credentialTable("no-such-host", "/nowhere");
-    assert.equal(credentialFacts(await run(credentialsScript(table)), table).whole, true);
+    const tree = new CredentialTree();
+    try {
+      assert.equal(credentialFacts(await run(credentialsScript(table, tree.root)), table).whole, true);
+    } finally {
+      tree.remove();
+    }
   });
 });

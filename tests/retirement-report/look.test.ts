@@ -147,6 +147,7 @@ describe("the report at the end", () => {
         path: "/etc/origin/master/admin.kubeconfig",
         what: "cluster administrator, may do everything",
         rotation: "OpenShift's CA",
+        handling: "destroy",
         subject: "CN=system:admin",
         notAfter: "2028-11-22T10:00:00.000Z",
       },

@@ -1,5 +1,4 @@
 /** The scripts with which a return finds missing credentials, and puts kubeconfigs back into home folders. */
-import { posix } from "node:path";
 import type { ArchiveEntry } from "../archive/archive-entries.ts";
 import { answerParts, partUtf8, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { homesShell, localPathsShell } from "../retirement-report/local-paths-shell.ts";
@@ -42,8 +41,9 @@ find_home() { resolve "$1/." && [ -z "$linked" ] && [ -d ".$real" ] || return 1
     resolve "$home/.kube/$3"; [ $? = 1 ] && [ -z "$linked" ]; return
   done; return 1; }`;
 
-const findHome = ({ path, uid }: ArchiveEntry): string =>
-  sh`find_home ${posix.dirname(posix.dirname(`/${path}`))} ${uid} ${posix.basename(path)}`;
+const nameOf = ({ path }: ArchiveEntry): string => path.slice(path.lastIndexOf("/") + 1);
+const findHome = (entry: ArchiveEntry): string =>
+  sh`find_home ${`/${entry.path.split("/").slice(0, -2).join("/")}`} ${entry.uid} ${nameOf(entry)}`;
 
 /** Prints the number of each kubeconfig that can be put back. */
 export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): string =>
@@ -64,7 +64,7 @@ ${findHomeShell}
 die() { printf '%s\n' "$*" >&2; exit 1; }
 enter() { cd -P "./$1" && [ "$(pwd -P)" = "$root$2" ] || die "$2 cannot be entered, or is a link"; }
 ${findHome(entry)} || { cat >/dev/null; echo skipped; exit 0; }
-${sh`file=${posix.basename(entry.path)}; owner=${`${entry.uid}:${entry.gid}`}; mode=${entry.mode}; hash=${entry.sha256 ?? ""}`}
+${sh`file=${nameOf(entry)}; owner=${`${entry.uid}:${entry.gid}`}; mode=${entry.mode}; hash=${entry.sha256 ?? ""}`}
 umask 077; scratch=.openshift-masters-restore; made=
 enter "$home" "$home"
 [ -d .kube ] || { mkdir .kube && made=yes; }

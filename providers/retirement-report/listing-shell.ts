@@ -1,5 +1,4 @@
 /** The shell code that lists a host's credentials. It prints paths, hashes, subjects and dates; never a secret. */
-import { posix } from "node:path";
 import { volumeFolderName } from "../openshift/host/paths.ts";
 import { quote, sh } from "../text/quote.ts";
 import { largestSearchedFile, searchedContents } from "./credential-paths.ts";
@@ -129,9 +128,9 @@ is_person() { [ "$uid" = 0 ] || { [ "$uid" -ge 1000 ] && [ "$uid" != 65534 ]; };
 
 function listedByName({ files = [], folders = [], content }: Credential, n: number): string[] {
   const matches = (action: string, glob: string): string => {
-    const folder = posix.dirname(glob);
+    const folder = glob.slice(0, glob.lastIndexOf("/"));
     const where = folder.startsWith("~") ? `"$home"${quote(folder.slice(1))}` : quote(folder);
-    return `matches ${action} ${n} ${where} ${sh`${posix.basename(glob)} ${content ?? ""}`}`;
+    return `matches ${action} ${n} ${where} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
   };
   const inHomes = files.filter((glob) => glob.startsWith("~")).map((glob) => matches("credential", glob));
   return [

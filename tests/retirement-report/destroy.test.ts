@@ -227,8 +227,10 @@ describe("on the host", () => {
       const victim = host.file("root/opt/config", "same");
       const links = [
         () => symlinkSync(dirname(victim), dirname(at(path))),
-        () => (mkdirSync(dirname(at(path))), symlinkSync(victim, at(path))),
-        () => (mkdirSync(dirname(at(path))), linkSync(victim, at(path))),
+        ...[symlinkSync, linkSync].map((link) => () => {
+          mkdirSync(dirname(at(path)));
+          link(victim, at(path));
+        }),
       ];
       mkdirSync(at("/home/ops"), { recursive: true });
       for (const link of links) {

@@ -74,7 +74,7 @@ import { credentialsScript, hashedFilesScript } from "../providers/retirement-re
 import { clusterLeftoversScript } from "../providers/retirement-report/leftovers/cluster.ts";
 import { recordEndScript } from "../providers/ledger/apply-end.ts";
 import { hostLeftoversScript } from "../providers/retirement-report/leftovers/host-files.ts";
-import { hostPatterns } from "../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../providers/openshift/host/patterns.ts";
 import { endpointScript, leaseScript } from "../providers/service-endpoints/apply.ts";
 
 const sampleRun = { directory: "/backup", run: "120000-abcdef", date: "20260101" };

@@ -46,7 +46,7 @@ import { lookAtUndeclared } from "../preflight/look.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
-import { hostPatterns } from "../retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../openshift/host/patterns.ts";
 import { lookForLeftovers } from "../retirement-report/look.ts";
 import { haproxiesIn } from "../settings.ts";
 import { messageOf } from "../text/refusal.ts";

@@ -24,7 +24,7 @@ import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { RemoteHost, ScriptRunner } from "../remote/host/host.ts";
 import type { ClusterLeftovers } from "../retirement-report/leftovers/cluster.ts";
 import type { HostLeftovers } from "../retirement-report/leftovers/host-files.ts";
-import type { HostPatterns } from "../retirement-report/leftovers/words.ts";
+import type { HostPatterns } from "../openshift/host/patterns.ts";
 import type { Settings } from "../settings.ts";
 
 /** What a probe may use of the session. */

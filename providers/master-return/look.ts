@@ -11,7 +11,7 @@ import { addressesOf } from "../openshift/host/roles.ts";
 import { type MasterFacts, isEmptyMachine } from "../openshift/master/facts.ts";
 import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
-import { hostPatterns } from "../retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../openshift/host/patterns.ts";
 import { haproxiesIn } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import type { KeptTexts, ReturnFacts } from "./facts.ts";

@@ -24,7 +24,7 @@ import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } 
 import { templatedHosts } from "../openshift/inventory/model/host-names.ts";
 import { renameCommand, straysWithHosts } from "../openshift/inventory/strays.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../openshift/inventory/variables/notes.ts";
-import { hostPatterns, linesNaming } from "../retirement-report/leftovers/words.ts";
+import { hostPatterns, linesNaming } from "../openshift/host/patterns.ts";
 import { escapeControls, firstOfList } from "../text/quote.ts";
 import { Refusal, refusalTexts, unlessRefused } from "../text/refusal.ts";
 

@@ -3,7 +3,7 @@
  * planned edit really takes the host out of that line: a table of files would promise more than is done.
  */
 import { isLeavingNode } from "../change/nodes.ts";
-import { editsOfStep } from "../change/show.ts";
+import { type RemovalSteps, planRemovals, plannedRemoval } from "../change/planned-removals.ts";
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
@@ -19,17 +19,16 @@ import {
   stayingHosts,
   staysAs,
 } from "../openshift/host/change-hosts.ts";
-import { type FileReplacement, type Unreachable, isReachable } from "../openshift/host/facts.ts";
+import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { hostApiPort, identityOf, nodeNameOf } from "../openshift/host/identity.ts";
 import { masterPaths, nodeServiceUnits } from "../openshift/host/paths.ts";
-import { unlessRefused } from "../text/refusal.ts";
 import { apiUrls } from "./leftovers/api-url.ts";
 import type { ObjectMention } from "./leftovers/cluster.ts";
 import type { Asker, Finding, FindingOutcome } from "./leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "./leftovers/host-files.ts";
 import { objectAdvice, objectWords } from "./leftovers/objects.ts";
 import { type AdviceFacts, adviceFor, isKubeconfig } from "./leftovers/places.ts";
-import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "./leftovers/words.ts";
+import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "../openshift/host/patterns.ts";
 
 /** It only leaves etcd, and is declared as something else or is a Node. */
 export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
@@ -53,16 +52,12 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
     });
 }
 
-/** The chain's plans by the type of their resource; those that cannot be made plan nothing. */
-const removalPlans = (world: World, change: Change): Plans =>
-  change.removals.map(({ type, plan }) => ({ type, steps: unlessRefused(() => plan(world, change)) ?? [] }));
-
 /** Everything that still names a host that leaves; empty when nobody looked for leftovers. */
 export function leftoverFindings(world: World, change: Change): Finding[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];
   const words = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
-  const plans = removalPlans(world, change);
+  const plans = planRemovals(world, change);
   const api = apiUrls(world, change);
   const unit = nodeServiceOf(world);
   const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {
@@ -75,10 +70,8 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       if (leaving === on) return [];
       const place = { leaving, on, what: path };
       const word = words.get(leaving);
-      const edit = editFor(plans, on, path);
-      const gone = new Set(
-        edit && word ? removedLines(edit.edit, path === "/etc/hosts" ? word.short : word.whole) : [],
-      );
+      const removal = word && plannedRemoval(plans, on, path, word.whole);
+      const gone = new Set(removal?.lines);
       const led = new Set(
         servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
       );
@@ -94,7 +87,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       // a kubeconfig that is not understood may lead there
       const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
       return [
-        ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: edit?.type ?? "" } }] : []),
+        ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
         ...(left.length > 0 ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }) }] : []),
       ];
     });
@@ -202,34 +195,10 @@ function askerByName(
   return askers.includes("oc") ? "oc" : askers[0];
 }
 
-type Plans = readonly { type: string; steps: readonly Step[] }[];
-
-function editFor(plans: Plans, host: string, path: string): { type: string; edit: FileReplacement } | undefined {
-  for (const { type, steps } of plans)
-    for (const step of steps)
-      for (const edit of step.host === host ? editsOfStep(step) : [])
-        if (edit.before.path === path) return { type, edit };
-  return undefined;
-}
-
-/** The numbers of the lines that name the host before the edit, and no longer after it. */
-function removedLines({ before, after }: FileReplacement, word: string): number[] {
-  const old = before.text.split("\n");
-  const now = after.split("\n");
-  const kept = linesNaming(after, word).map((n) => now[n - 1]);
-  const changed = linesNaming(before.text, word).filter((n) => {
-    const still = kept.indexOf(old[n - 1]);
-    if (still >= 0) kept.splice(still, 1);
-    return still < 0;
-  });
-  // each line that was edited and still names the host counts as not removed
-  return changed.slice(kept.length);
-}
-
-const hasStep = (plans: Plans, type: string, is: (step: Step) => boolean): boolean =>
+const hasStep = (plans: RemovalSteps, type: string, is: (step: Step) => boolean): boolean =>
   plans.some((plan) => plan.type === type && plan.steps.some(is));
 
-function objectFinding(mention: ObjectMention, plans: Plans): Finding {
+function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
   const { leaving, kind, namespace, name, key } = mention;
   const outcome = ((): FindingOutcome => {
     if (namespace === "default" && name === "kubernetes" && key === "addresses")
@@ -250,7 +219,7 @@ function objectFinding(mention: ObjectMention, plans: Plans): Finding {
   return { leaving, on: "the cluster", what: `${kind} ${object} (${key})`, lines: [], outcome };
 }
 
-function nodeFindings(world: World, change: Change, plans: Plans): Finding[] {
+function nodeFindings(world: World, change: Change, plans: RemovalSteps): Finding[] {
   const known = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
   return leavingPatterns(world, change)
     .filter(({ name }) => known.includes(name))

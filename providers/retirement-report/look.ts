@@ -14,7 +14,7 @@ import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { leavingPatterns } from "./findings.ts";
 import { clusterLeftovers, clusterLeftoversScript } from "./leftovers/cluster.ts";
 import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host-files.ts";
-import type { HostPatterns } from "./leftovers/words.ts";
+import type { HostPatterns } from "../openshift/host/patterns.ts";
 
 /** Hosts that are asked at the same time: there may be hundreds of nodes. */
 const atOnce = 20;

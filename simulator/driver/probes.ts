@@ -20,7 +20,7 @@ import {
 } from "../../providers/openshift/inventory/facts.ts";
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { linesNaming } from "../../providers/retirement-report/leftovers/words.ts";
+import { linesNaming } from "../../providers/openshift/host/patterns.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
 import {

@@ -38,7 +38,7 @@ import {
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import type { ScriptRunner } from "../../providers/remote/host/host.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
-import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import { sh } from "../../providers/text/quote.ts";
 import { messageOf } from "../../providers/text/refusal.ts";
 import { inventoryText, removalPlanOf } from "../change/world.ts";

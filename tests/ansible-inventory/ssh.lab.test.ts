@@ -37,7 +37,7 @@ import {
 } from "../../providers/openshift/inventory/facts.ts";
 import { type RemoteHost, askHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import { mastersOf, removalPlanOf } from "../change/world.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";

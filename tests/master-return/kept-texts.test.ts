@@ -8,7 +8,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { keptTexts, keptTextsProbe } from "../../providers/master-return/look.ts";
 import { undoByCopy } from "../../providers/change/joining.ts";
-import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 
 test("copies that name the host are read once each, the newest text first, beside the file that a link leads to", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "kept texts-"));

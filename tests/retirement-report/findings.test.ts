@@ -15,7 +15,7 @@ import type { ObjectMention } from "../../providers/retirement-report/leftovers/
 import type { Finding } from "../../providers/retirement-report/leftovers/finding.ts";
 import type { FileMention, HostLeftovers, Leftovers } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { adviceFor, knownGlobs } from "../../providers/retirement-report/leftovers/places.ts";
-import { linesNaming } from "../../providers/retirement-report/leftovers/words.ts";
+import { linesNaming } from "../../providers/openshift/host/patterns.ts";
 import { planReport } from "../../providers/retirement-report/plan.ts";
 import {
   master,

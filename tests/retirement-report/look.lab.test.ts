@@ -5,7 +5,7 @@ import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { credentialTable } from "../../providers/retirement-report/credential-table.ts";
 import { credentialFacts, credentialsScript } from "../../providers/retirement-report/find-credentials.ts";
 import { hostLeftovers, hostLeftoversScript } from "../../providers/retirement-report/leftovers/host-files.ts";
-import { hostPatterns } from "../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
 import { CredentialTree } from "./credential-tree.ts";
 

@@ -5,7 +5,7 @@
 import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
 import { answerParts, partUtf8, scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../../text/quote.ts";
-import type { HostPatterns } from "./words.ts";
+import type { HostPatterns } from "../../openshift/host/patterns.ts";
 
 /** An object that names a leaving host. */
 export interface ObjectMention {

@@ -9,7 +9,7 @@ import { escapeControls, quote, sh } from "../../text/quote.ts";
 import type { ClusterLeftovers } from "./cluster.ts";
 import { type KubeconfigFacts, kubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
 import { knownGlobs, kubeconfigGlobs } from "./places.ts";
-import { type HostPatterns, commentPattern } from "./words.ts";
+import { type HostPatterns, commentPattern } from "../../openshift/host/patterns.ts";
 
 /** Who still names the hosts that leave. */
 export interface Leftovers {

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/retirement-report/leftovers/cluster.ts";
-import { hostPatterns } from "../../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../../providers/openshift/host/patterns.ts";
 import { printedProbe as answerIn, probed } from "../../change/world.ts";
 import { PlayedHost, shells, syntaxOf } from "../../openshift/played-host.ts";
 

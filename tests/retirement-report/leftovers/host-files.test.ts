@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { hostLeftovers, hostLeftoversScript } from "../../../providers/retirement-report/leftovers/host-files.ts";
-import { hostPatterns } from "../../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../../providers/openshift/host/patterns.ts";
 import { printedProbe, probed } from "../../change/world.ts";
 import { PlayedHost, shells, syntaxOf } from "../../openshift/played-host.ts";
 

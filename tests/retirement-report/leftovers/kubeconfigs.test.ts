@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { hostLeftovers, hostLeftoversScript } from "../../../providers/retirement-report/leftovers/host-files.ts";
 import { kubeconfigFacts } from "../../../providers/retirement-report/leftovers/kubeconfigs.ts";
-import { hostPatterns } from "../../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns } from "../../../providers/openshift/host/patterns.ts";
 import { printedProbe } from "../../change/world.ts";
 import { PlayedHost, shells } from "../../openshift/played-host.ts";
 

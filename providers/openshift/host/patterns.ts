@@ -1,6 +1,6 @@
 /** Patterns that find a host in a text, understood alike by `grep -iE` and JavaScript. */
-import { canonicalAddress } from "../../openshift/host/addresses.ts";
-import type { HostAddresses } from "../../openshift/host/facts.ts";
+import { canonicalAddress } from "./addresses.ts";
+import type { HostAddresses } from "./facts.ts";
 
 /** What is looked for of one host. */
 export interface HostPatterns {

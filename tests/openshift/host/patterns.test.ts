@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { hostPatterns, linesNaming } from "../../../providers/retirement-report/leftovers/words.ts";
+import { hostPatterns, linesNaming } from "../../../providers/openshift/host/patterns.ts";
 
 const words = hostPatterns("master-1.example.com", "192.168.55.21");
 

@@ -56,5 +56,8 @@ config:
   # true: etcd's data of a removed member is renamed on its host (member.removed-<run>); false: it stays. It is never deleted:
   # openshift-masters:etcd: { purge: false }
 
+  # Deletes the entries of retired hosts from /etc/hosts on the declared hosts (docs/retired-host.md):
+  # openshift-masters:etcHosts: clean
+
   # Risks accepted by name, e.g. [below-three-masters, even-members]; preview names those that a change needs.
   openshift-masters:acknowledge: []

@@ -17,6 +17,7 @@ import { EtcdMembership } from "./etcd-membership.ts";
 import { EtcdSnapshot } from "./etcd-snapshot.ts";
 import { FlannelNetwork } from "./flannel-network.ts";
 import { type ControlPlaneSettings, SettingsProvider } from "./given-settings.ts";
+import { HostsFile } from "./hosts-file.ts";
 import { LoadBalancerPool } from "./load-balancer-pool.ts";
 import { MasterBackup } from "./master-backup.ts";
 import { MasterConfig } from "./master-config.ts";
@@ -113,6 +114,7 @@ export class ControlPlane extends pulumi.ComponentResource {
     resource("FlannelNetwork", FlannelNetwork);
     const service = resource("ServiceEndpoints", ServiceEndpoints);
     resource("NodeRemoval", NodeRemoval);
+    if (order.has("HostsFile")) resource("HostsFile", HostsFile);
     const { afterwards } = resource("MasterReturn", MasterReturn);
     const inventory = resource("AnsibleInventory", AnsibleInventory);
     const report = resource("RetirementReport", RetirementReport);

@@ -8,6 +8,7 @@ import { controllers } from "./controllers/resource.ts";
 import { etcdMembership } from "./etcd-membership/resource.ts";
 import { etcdSnapshot } from "./etcd-snapshot/resource.ts";
 import { flannelNetwork } from "./flannel-network/resource.ts";
+import { hostsFile } from "./hosts-file/resource.ts";
 import type { ResourceKind } from "./lifecycle/resource-definition.ts";
 import { loadBalancerPool } from "./load-balancer-pool/resource.ts";
 import { masterBackup } from "./master-backup/resource.ts";
@@ -35,6 +36,7 @@ export const resourceChain = [
   flannelNetwork,
   serviceEndpoints,
   nodeRemoval,
+  hostsFile,
   masterReturn,
   ansibleInventory,
   retirementReport,

@@ -77,3 +77,6 @@ export function withRecentResults<T extends object>(most: number, compute: (text
     return result;
   };
 }
+
+export const inChunks = <T>(items: readonly T[], size: number): T[][] =>
+  Array.from({ length: Math.ceil(items.length / size) }, (_, n) => items.slice(n * size, (n + 1) * size));

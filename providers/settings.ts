@@ -200,6 +200,8 @@ export const settingsSchema = z.strictObject({
   restart: z.enum(["now", "later"]).default("now"),
   /** `destroy`: a retirement ends by destroying those credentials on the host that an off-host archive holds. */
   credentials: z.enum(["keep", "destroy"]).default("keep"),
+  /** `clean`: the entries of retired hosts are deleted from /etc/hosts on the declared hosts. */
+  etcHosts: z.enum(["keep", "clean"]).default("keep"),
   /** Accepted risks, by the names that a refusal shows. */
   acknowledge: z
     .array(

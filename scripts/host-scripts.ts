@@ -33,6 +33,7 @@ import { rehearsalScript } from "../providers/etcd-snapshot/rehearsal-script.ts"
 import { snapshotScript, v2BackupScript } from "../providers/etcd-snapshot/snapshot-script.ts";
 import { restartAloneScript } from "../providers/flannel-network/restart-script.ts";
 import { profileProbe } from "../providers/master-comparison/profile.ts";
+import { hostsFileScript } from "../providers/hosts-file/facts.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
 import {
   missingFilesScript,
@@ -232,6 +233,7 @@ export const hostScripts = (): Record<string, string> => ({
     run: sampleRun.run,
   }),
   streamScript: streamScript(backupPlace("master", sampleHost, sampleRun), "tar.gz"),
+  hostsFileScript: hostsFileScript(),
   hostLeftoversScript: hostLeftoversScript(sampleWords),
   clearUpScript: clearUpScript({ root: "", folder: "/backup/master-3", run: sampleRun.run }),
   takeEtcdAuthority: takeEtcdAuthority({ ...delivered, folder: "/etc/etcd" }),

@@ -421,6 +421,7 @@ describe("what is right", () => {
       lab: false,
       restart: "now",
       credentials: "keep",
+      etcHosts: "keep",
       acknowledge: [],
     });
   });
@@ -545,6 +546,7 @@ describe("what is right", () => {
       lab: true,
       restart: "later",
       credentials: "destroy",
+      etcHosts: "clean",
       acknowledge: [
         "below-three-masters",
         "even-members",
@@ -572,6 +574,7 @@ describe("what is right", () => {
         "flannel",
         "restart",
         "credentials",
+        "etcHosts",
         "acknowledge",
         "lab",
       ],

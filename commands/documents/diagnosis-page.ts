@@ -66,11 +66,12 @@ function drillLines({ made, drills }: Diagnosis): string[] {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${countedNoun(daysBetween(at, made), "day")} ago`;
     return `${minuteInUtc(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${says}`;
   };
-  const never = damaged === undefined ? `never here: \`${ownCommand("drill")}\` tries it` : `unknown: ${damaged}`;
+  const never = failed === undefined ? [`never here: \`${ownCommand("drill")}\` tries it`] : [];
+  const withoutPass = damaged === undefined ? never : [`unknown: ${damaged}`];
   return [
     ...(notTried === undefined ? [] : [`NOT TRIED ${told(notTried)}`]),
     ...(failed === undefined ? [] : [`FAILED ${told(failed)}`]),
-    passed === undefined ? never : told(passed),
+    ...(passed === undefined ? withoutPass : [told(passed)]),
   ];
 }
 

@@ -67,6 +67,7 @@ ${sshLines.join("")}${group("openshift-masters:masters", masters)}${
       ? "  openshift-masters:loadBalancers: {} # the inventory has none in [lb]; one that stands in front of the masters is to be declared\n"
       : group("openshift-masters:loadBalancers", loadBalancers)
   }${etcd.length === 0 ? "" : `  openshift-masters:etcd:\n${group("hosts", etcd, "      ")}`}${group("openshift-masters:nodes", nodes)}${nodes.length === 0 ? "" : retireNodesHint}  openshift-masters:inventory: { path: ${yamlScalar(inventory)} }
+  # openshift-masters:etcHosts: clean # deletes the entries of retired hosts from /etc/hosts on the hosts above
 `;
 }
 

@@ -18,6 +18,8 @@ export interface ShownStep {
   readonly notes?: readonly string[];
   /** Its host is worked on beside others; if the step fails, that host is left behind and the run goes on. */
   readonly apart?: true;
+  /** It is skipped if a host of its plan was left behind. */
+  readonly needsAllHosts?: true;
   /** Its node is drained beside the others of that wave; if it fails, the other nodes are drained all the same. */
   readonly wave?: { readonly number: number; readonly node: string };
   /** It begins together with the step before it. */

@@ -2,6 +2,7 @@
 import type { ArchivedAuthority } from "../archive/archived-authority.ts";
 import type { EgressFacts } from "../dependents/egress-facts.ts";
 import type { StorageFacts } from "../dependents/storage-facts.ts";
+import type { HostsCleanupFacts, RestorableHostsFile } from "../hosts-file/facts.ts";
 import type { Identity } from "../ledger/ledger.ts";
 import type { MasterProfile } from "../master-comparison/profile.ts";
 import type { ReturnFacts } from "../master-return/facts.ts";
@@ -48,6 +49,10 @@ export interface World {
   readonly knownLines?: Readonly<Record<string, KnownLines>>;
   /** Who still names the hosts that leave; absent when nobody asked, or nobody leaves. */
   readonly leftovers?: Leftovers;
+  /** /etc/hosts on the declared hosts; absent when nobody asked, or no cleanup is due. */
+  readonly hostsCleanup?: HostsCleanupFacts;
+  /** Those files that may lack a returning master's entries; absent when nobody asked, or none was cleaned up. */
+  readonly hostsRestore?: Readonly<Record<string, RestorableHostsFile | Unreachable>>;
   /** The status of all etcd members at one moment; absent when nobody asked, or no member is to be removed. */
   readonly survey?: MemberSurvey | Unknown;
   /** What Ansible itself says of the inventory's planned edit; absent when nobody asked, or there is none. */
@@ -74,6 +79,8 @@ export interface LocalFacts {
 /** Facts that are only read for resources that ask for them. `allNodes` visits the nodes in any case; `nodes` only renews their facts. */
 export type ExtraFacts =
   | "leftovers"
+  | "hostsCleanup"
+  | "hostsRestore"
   | "budgets"
   | "storage"
   | "egress"

@@ -16,18 +16,20 @@ export const recordEndScript = (lines: readonly string[], path: string = masterP
 for line in ${lines}; do grep -qxF -e "$line" "$f.new"; done
 mv -f "$f.new" "$f"`;
 
-/**
- * One master is enough, since the next run reads them all.
- * @param write puts the lines into the file on one master
- * @throws Error if none has them
- */
-export async function recordEndOn(
-  { change, session, say }: StepContext,
-  { ids }: Step<"record-end">,
-  write: (host: string, lines: readonly string[]) => Promise<unknown>,
+/** Puts lines into the file on one master. */
+type WriteLines = (host: string, lines: readonly string[]) => Promise<unknown>;
+
+export const writeLinesOn =
+  (context: StepContext): WriteLines =>
+  async (host, lines) =>
+    hostOfChange(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
+
+/** One master is enough, since the next run reads them all. @throws Error if none has the lines */
+export async function recordOnMasters(
+  { change, say }: StepContext,
+  lines: readonly string[],
+  write: WriteLines,
 ): Promise<void> {
-  const { decision, hasLeftBehind } = session.learnt;
-  const lines = endLines(ids, hasLeftBehind || decision?.hasSilentHosts === true);
   const masters = stayingMasters(afterReturn(change));
   const results = await Promise.allSettled(masters.map((host) => write(host, lines)));
   const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
@@ -36,7 +38,10 @@ export async function recordEndOn(
   for (const error of errors) say(`the other masters have the record: ${error}`);
 }
 
+export function recordEndOn(context: StepContext, { ids }: Step<"record-end">, write: WriteLines): Promise<void> {
+  const { decision, hasLeftBehind } = context.session.learnt;
+  return recordOnMasters(context, endLines(ids, hasLeftBehind || decision?.hasSilentHosts === true), write);
+}
+
 export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>
-  recordEndOn(context, step, async (host, lines) =>
-    hostOfChange(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 }),
-  );
+  recordEndOn(context, step, writeLinesOn(context));

@@ -8,6 +8,7 @@ import {
   type HostOperations,
   type LostRoles,
   type ReturningMaster,
+  type UncleanedHost,
   hostNamesOf,
   logInsOf,
   removedMembers,
@@ -28,6 +29,7 @@ import {
   masterRoles,
   operationRoles,
   operationsOn,
+  retirementIn,
   updateOperations,
   withField,
   withOperations,
@@ -82,6 +84,13 @@ const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: bo
     node: operations.node !== undefined && operations.node.state !== "superseded" ? node : undefined,
   });
 
+function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
+  const { role, removal } = retirementIn(record) ?? {};
+  if (removal === undefined || removal.hostsCleaned) return undefined;
+  const names = role === "node" ? { node: record.node?.node, others: record.node?.others ?? [] } : record.names;
+  return { id: removal.id, host: asHost(removal), ...(names && { names }) };
+}
+
 /** @param masters in place of those of the configuration */
 export function changeOf(
   ledger: Ledger,
@@ -105,6 +114,7 @@ export function changeOf(
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
       sharedBalancer: sharedBalancerState(name, ledger, settings),
       dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
+      uncleaned: settings.etcHosts === "clean" && line === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
       // the names of a host that has left may be another host's by now

@@ -19,6 +19,8 @@ declare module "../change/step.ts" {
 /** The line of an operation that left hosts behind. */
 const followUpLine = (id: string): string => `${id}+follow-up`;
 
+export const hostsCleanedLine = (id: string): string => `${id}+etc-hosts`;
+
 export const endLines = (ids: readonly string[], hasFollowUp: boolean): string[] =>
   ids.map((id) => (hasFollowUp ? followUpLine(id) : id));
 
@@ -30,12 +32,17 @@ export function planEnd(change: Change): Step[] {
   return [{ do: "record-end", host, ids, title }];
 }
 
+/** The lines that any declared master has. */
+export const recordedLines = ({ hosts }: World, { settings }: Change): Set<string> =>
+  new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
+
 /** Closes the operations whose end a declared master has recorded. */
-export function withRecordedEnds(ledger: Ledger, { hosts }: World, { settings }: Change): Ledger {
-  const lines = new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
+export function withRecordedEnds(ledger: Ledger, world: World, change: Change): Ledger {
+  const lines = recordedLines(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {
     if (state === "superseded") return undefined;
-    if (lines.has(id)) return { state: "ended" };
-    return lines.has(followUpLine(id)) ? { followUp: true } : undefined;
+    const cleaned = lines.has(hostsCleanedLine(id)) ? ({ hostsCleaned: true } as const) : {};
+    if (lines.has(id)) return { ...cleaned, state: "ended" };
+    return lines.has(followUpLine(id)) ? { ...cleaned, followUp: true } : cleaned;
   });
 }

@@ -76,6 +76,8 @@ const outSchema = z.object({
   egress: hostEgressSchema.optional(),
   /** What depends on the host, as sentences. The cluster stops showing some of it once the host is drained. */
   dependents: z.array(z.string()).readonly().optional(),
+  /** Its entries were deleted from /etc/hosts, as far as that was allowed. */
+  hostsCleaned: z.literal(true).optional(),
   hadMember: z.literal(true).optional(),
   /** The retirement gives up a replacement, which may not have removed this member of the lost machine yet. */
   lostMember: z.string().optional(),
@@ -171,6 +173,13 @@ export const operationsOn = <R extends OperationRole>({ hosts }: Ledger, role: R
 export const removalsOn = ({ hosts }: Ledger, role: OperationRole): Record<string, Removal> =>
   mapValues(hosts, ({ operations }) => (operations?.[role]?.direction === "out" ? operations[role] : undefined));
 
+/** The operation by which a host left: that on its greatest role. Undefined if another host has taken its place. */
+export function retirementIn({ operations = {} }: HostRecord): { role: OperationRole; removal: Removal } | undefined {
+  const role = (["master", "node", "etcd"] as const).find((each) => operations[each]?.direction === "out");
+  const removal = role && operations[role];
+  return role && removal?.direction === "out" && removal.state !== "superseded" ? { role, removal } : undefined;
+}
+
 export interface ListedOperation {
   readonly name: string;
   readonly role: OperationRole;
@@ -214,8 +223,8 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
     ),
   );
 
-/** New values for the fields that all operations have, or for a removal's dependents; undefined removes one. */
-export type OperationUpdate = Partial<Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents">>;
+/** New values for the fields that all operations have, or for those of a removal; undefined removes one. */
+export type OperationUpdate = Partial<Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "hostsCleaned">>;
 
 export function updateOperations(
   ledger: Ledger,

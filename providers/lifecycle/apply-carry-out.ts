@@ -39,6 +39,8 @@ export interface PlannedSteps {
   readonly note: (step: Step, took: string) => void;
 }
 
+export const isSkipped = (step: Step, { left }: StepProgress): boolean => step.needsAllHosts === true && left.size > 0;
+
 /** @throws Refusal before anything is touched, or the failure of a step; no other step is running by then */
 export async function carryOutSteps(context: StepContext, plan: PlannedSteps, progress: StepProgress): Promise<void> {
   for (const step of plan.steps) {
@@ -51,6 +53,7 @@ export async function carryOutSteps(context: StepContext, plan: PlannedSteps, pr
   const lastWave = stages.findLast(({ chains }) => chains[0]?.[0]?.wave !== undefined);
   const blocked = new Map<string, string>();
   for (const stage of stages) {
+    if (stage.chains.flat().every((step) => isSkipped(step, progress))) continue;
     if (stage.apart) await carryOutApart(context, plan, progress, stage);
     else
       await runConcurrently(stage.chains, stage.atOnce, async (chain) => {

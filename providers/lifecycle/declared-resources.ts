@@ -14,6 +14,9 @@ export interface DeclaredResource {
   readonly inputs: Inputs;
 }
 
+const enabledKinds = (settings: Settings): ResourceKind[] =>
+  (resourceChain as readonly ResourceKind[]).filter((kind) => kind.isEnabled?.(settings) ?? true);
+
 /** Every resource gets the list of masters, so that deleting a master updates all of them. */
 export const declaredInputs = (kind: ResourceKind, settings: Settings, name: string): Inputs => ({
   [kind.list]: addressesOf(settings.masters),
@@ -23,7 +26,7 @@ export const declaredInputs = (kind: ResourceKind, settings: Settings, name: str
 /** In the chain's order; load balancers of the kind `command` are not included. */
 export function declaredResources(settings: Settings): DeclaredResource[] {
   const haproxies = Object.keys(haproxiesIn(settings));
-  return (resourceChain as readonly ResourceKind[]).flatMap((kind) =>
+  return enabledKinds(settings).flatMap((kind) =>
     (kind.name === undefined ? haproxies : [kind.name]).map((name) => ({
       kind,
       name,
@@ -37,7 +40,7 @@ export function waitingOrder(settings: Settings): Map<string, readonly string[]>
   const order = new Map<string, readonly string[]>();
   // what the last resource waited for, and what the next one has to
   let [start, ends]: [readonly string[], readonly string[]] = [[], []];
-  for (const kind of resourceChain as readonly ResourceKind[]) {
+  for (const kind of enabledKinds(settings)) {
     const turns =
       kind.name === undefined
         ? balancerTurns(Object.keys(settings.loadBalancers), settings).map((turn) =>

@@ -13,6 +13,7 @@ import { type Change, type CollectFacts, type ExtraFacts, type World, memberDown
 import { awaitValues, filterKeys } from "../collections.ts";
 import { collectEgress, collectStorage } from "../dependents/look.ts";
 import { surveyMembers } from "../etcd-membership/look.ts";
+import { collectDueCleanup, collectRestorableFiles } from "../hosts-file/look.ts";
 import { collectReturnProfiles } from "../master-comparison/look.ts";
 import { collectSdn } from "../master-health/look.ts";
 import { lookForReturn } from "../master-return/look.ts";
@@ -60,6 +61,8 @@ const extras: Readonly<
   >
 > = {
   leftovers: lookForLeftovers,
+  hostsCleanup: collectDueCleanup,
+  hostsRestore: collectRestorableFiles,
   budgets: lookAtBudgets,
   storage: collectStorage,
   egress: collectEgress,

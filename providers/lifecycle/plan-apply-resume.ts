@@ -29,7 +29,7 @@ import { noDecision } from "../preflight/decision.ts";
 import { withoutForeignMachines } from "../preflight/reaching-the-hosts/foreign-machines.ts";
 import { escapeControls } from "../text/quote.ts";
 import { manualLineOf, messageOf, Refusal, refusalTexts } from "../text/refusal.ts";
-import { type PlannedSteps, type StepProgress, clusterAfterFailure } from "./apply-carry-out.ts";
+import { type PlannedSteps, type StepProgress, clusterAfterFailure, isSkipped } from "./apply-carry-out.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
 import { addressesOfInput, resourceLabel, textListIn, textMapIn, withoutHosts } from "../change/inputs.ts";
@@ -330,7 +330,8 @@ export class Lifecycle {
         ];
       }
       const after = await this.#look(wanted);
-      const undone = kind.always === true ? [] : this.#plan(after.world, after.change, news);
+      const due = kind.always === true ? [] : this.#plan(after.world, after.change, news);
+      const undone = due.filter((step) => !isSkipped(step, progress));
       const failed = undone.filter((step) => step.apart !== true);
       if (failed.length > 0)
         throw new Error(

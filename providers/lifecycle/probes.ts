@@ -6,6 +6,7 @@ import type { KeptFile } from "../change/undeclared-facts.ts";
 import type { LocalFacts } from "../change/world.ts";
 import type { EgressFacts } from "../dependents/egress-facts.ts";
 import type { StorageFacts } from "../dependents/storage-facts.ts";
+import type { HostsFileFacts } from "../hosts-file/facts.ts";
 import type { ProfileFacts, ProfileQuery } from "../master-comparison/profile.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
 import type { BudgetFacts } from "../node-drain/disruption-budgets.ts";
@@ -50,6 +51,7 @@ export interface HostProbes {
   keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
   /** Files that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
+  hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Credentials that a retired master lacks, and the archive that has them. */
   missingCredentials(
     context: ProbeContext,

@@ -23,6 +23,8 @@ export interface ResourceKind {
   readonly type: string;
   /** The resource's name in a stack; without one, there is a resource for each load balancer. */
   readonly name?: string;
+  /** The stack only has the resource if this is true; by default always. */
+  isEnabled?(settings: Settings): boolean;
   /** The type of the resource before it in the chain, if the two run at the same time; the next one waits for both. */
   readonly beside?: string;
   /** Inputs besides the list of masters, or in its place. */

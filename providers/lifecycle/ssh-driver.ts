@@ -13,6 +13,7 @@ import type { LocalFacts } from "../change/world.ts";
 import { probeEgress, probeStorage } from "../dependents/look.ts";
 import { surveyThrough } from "../etcd-membership/look.ts";
 import { orLaterSnapshot } from "../etcd-snapshot/look.ts";
+import { probeHostsFile } from "../hosts-file/look.ts";
 import { orLaterBackup } from "../master-backup/apply.ts";
 import { probeProfile } from "../master-comparison/look.ts";
 import { probeSdnPods } from "../master-health/look.ts";
@@ -63,6 +64,7 @@ const probes: Probes = {
   keptBalancerFiles: probeKeptFiles,
   keptTexts: probeKeptTexts,
   hostLeftovers: probeHostLeftovers,
+  hostsFile: probeHostsFile,
   missingCredentials: lookAtCredentials,
   newMachine: lookAtNewMachine,
   profile: probeProfile,

@@ -33,6 +33,7 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   "await-endpoints": 5,
   "delete-node": 2,
   "prove-cluster": 4,
+  "record-cleanup": 0,
   "record-end": 0,
 };
 

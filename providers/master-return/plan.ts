@@ -3,6 +3,7 @@ import type { Step } from "../change/step.ts";
 import type { Change, Planner, World } from "../change/world.ts";
 import { planMembershipIn } from "../etcd-membership/plan-in.ts";
 import { planFlannelIn } from "../flannel-network/plan-in.ts";
+import { planHostsRestore } from "../hosts-file/plan-in.ts";
 import { planPoolsIn } from "../load-balancer-pool/plan-in.ts";
 import { planMasterConfigIn } from "../master-config/plan-in.ts";
 import { hasOperation, returningHosts } from "../openshift/host/change-hosts.ts";
@@ -26,6 +27,7 @@ export const planReturn: Planner = (world, change) => {
     planOwnSteps(name, master, world, change),
   );
   return [
+    ...onLine("/etc/hosts", planHostsRestore(world, change)),
     ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
     ...returnPlanners.flatMap(([line, planIn]) => onLine(line, planIn(world, change))),
   ];
@@ -42,6 +44,7 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
   const joining = steps.filter((step) => step.do === "join-member");
   const pods = steps.map((step) => ("manifest" in step && step.manifest === "apiserver.yaml" ? "API" : "controllers"));
   const on: Readonly<Record<string, string>> = {
+    "/etc/hosts": `${countedNoun(steps.length, "host")}: put back its entries`,
     "make ready": `${hosts}: ${has({
       "restore-master": "its files from its archive",
       "take-out": "out of the pools",

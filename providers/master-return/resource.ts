@@ -21,7 +21,7 @@ export const masterReturn = {
   name: "return",
   outputs: ["afterwards"],
   list: "masters",
-  asks: ["forReturn", "egress"],
+  asks: ["forReturn", "hostsRestore", "egress"],
   plan: planReturn,
   brief: returnInBrief,
   actions: {

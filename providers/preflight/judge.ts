@@ -7,6 +7,7 @@ import { type Judgement, type PreflightCheck, joinJudgements } from "../change/j
 import { withLeavingNodes } from "../change/nodes.ts";
 import type { Change, RememberedHosts, World } from "../change/world.ts";
 import { etcdHealth } from "../etcd-membership/health.ts";
+import { checkHostsFiles } from "../hosts-file/remarks.ts";
 import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, ifReachable } from "../openshift/host/facts.ts";
@@ -49,6 +50,7 @@ const checksOfNodesToo = new Set([
   checkInventory,
   checkUndeclaredNodes,
   checkLeftovers,
+  checkHostsFiles,
 ]);
 
 /**
@@ -113,6 +115,7 @@ export function judgeChange(
     checkEdits,
     checkUnmarkedNotes,
     checkLeftovers,
+    checkHostsFiles,
     checkControllersLease,
     checkDegradedMasters,
     checkCordonedMasters,

@@ -41,6 +41,8 @@ export const preflight = {
     "egress",
     "sdn",
     "leftovers",
+    "hostsCleanup",
+    "hostsRestore",
     "survey",
     "ansible",
     "git",

@@ -29,11 +29,19 @@ export const checkRoom: PreflightCheck = (world, change) => {
   return { room: [roomInWords(room), ...pendingInWords(room.pending)], notes: [...degraded, ...each], routine: each };
 };
 
+/** Capacity is tight if the evicted pods need this share of what is free, or if this share of all memory is requested. */
+const tightShare = { ofFree: 0.5, ofMemory: 0.8 };
+
 function roomInWords({ moving, free, memoryShare, pending }: RoomRehearsal): string {
   const amounts = ({ cpu, memory }: Amounts): string => `${cpuInWords(cpu)}, ${memoryInWords(memory)}`;
   const sum = (what: keyof Amounts): number => sumOf(moving, ({ asks }) => asks[what]);
   const asked = `${countedNoun(moving.length, "pod asks", "pods ask")} for ${amounts({ cpu: sum("cpu"), memory: sum("memory") })}`;
   if (free.hosts === 0) return `${asked}; no host that stays takes ${moving.length === 1 ? "it" : "them"}`;
+  const isTight =
+    pending.length > 0 ||
+    memoryShare[1] >= tightShare.ofMemory ||
+    (["cpu", "memory"] as const).some((what) => sum(what) > tightShare.ofFree * free[what]);
+  if (!isTight) return moving.length === 1 ? "the evicted pod fits" : `the ${moving.length} evicted pods fit`;
   const [now, afterwards] = memoryShare.map((share) => `${Math.round(100 * share)} %`);
   const hosts = `${countedNoun(free.hosts, "host has", "hosts have")} ${amounts(free)} free`;
   return `${asked}; ${hosts}; memory asked for: ${now ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;

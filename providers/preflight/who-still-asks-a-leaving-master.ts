@@ -45,13 +45,13 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || nobodyLeaves(change)) return {};
   const all = leftoverFindings(world, change);
   const missed = unsearchedPlaces(world);
-  const reports = leavingHostNames(change).map((leaving) =>
-    leavingHostInWords(
+  const mended = leavingHostNames(change).flatMap((leaving) =>
+    describeRemovals(
       leaving,
       all.filter((finding) => finding.leaving === leaving),
     ),
   );
-  const routine = reports.flatMap(({ mended, left }) => [...mended, ...left]);
+  const routine = [...mended, ...describeRemaining(all)];
   return {
     refusals: refuseAskers(all),
     notes: [
@@ -65,7 +65,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
 
 /** Where nobody but the administrator takes the names out: `/etc/hosts names it on 6 hosts (line 8)`. */
 function placesLeft(all: readonly Finding[]): string[] {
-  const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
+  const left = all.filter(({ outcome, isHarmless }) => isLeftToPeople(outcome) && !isHarmless);
   return [...groupBy(left, ({ what }) => what)].map(([what, some]) => {
     const hosts = [...new Set(some.map(({ on }) => on))];
     const lines = [...new Set(some.flatMap((finding) => finding.lines))].map(String);
@@ -75,7 +75,7 @@ function placesLeft(all: readonly Finding[]): string[] {
   });
 }
 
-function leavingHostInWords(leaving: string, some: readonly Finding[]): { mended: string[]; left: string[] } {
+function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
   const types = [...new Set(some.flatMap(({ outcome }) => (isLeftToPeople(outcome) ? [] : [outcome.fixedBy])))];
   const fixed = types.map((type) => {
     const mended = some.filter(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === type);
@@ -85,11 +85,15 @@ function leavingHostInWords(leaving: string, some: readonly Finding[]): { mended
     });
     return `${type} (${firstOfList(places, 4)})`;
   });
-  return {
-    mended: fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`],
-    left: findingsInWords(
-      some.filter(({ outcome }) => isLeftToPeople(outcome)),
-      (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""),
-    ).map((place) => `${leaving} is named in a place that is left to you: ${place}`),
-  };
+  return fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`];
+}
+
+/** One sentence for each place, however many leaving hosts it refers to. */
+function describeRemaining(all: readonly Finding[]): string[] {
+  const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
+  const names = [...new Set(left.map(({ leaving }) => leaving))];
+  const who = `${firstOfList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
+  return findingsInWords(left, (outcome) => (isLeftToPeople(outcome) ? outcome.left : "")).map(
+    (place) => `${who} named in a place that is left to you: ${place}`,
+  );
 }

@@ -1,5 +1,6 @@
 /** The leftovers as sentences, bounded in number: one sentence covers the same file on many hosts. */
 import type { World } from "../change/world.ts";
+import { groupBy } from "../collections.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { firstOfList } from "../text/quote.ts";
 import type { Finding, FindingOutcome } from "./leftovers/finding.ts";
@@ -26,10 +27,17 @@ export function unsearchedPlaces(world: World): string[] {
 /** The most sentences that are shown. */
 const mostNamed = 20;
 
+/** A file that refers to several leaving hosts is one place, with the lines of all of them. */
+const mergeByPlace = (some: readonly Finding[], say: (outcome: FindingOutcome) => string): Finding[] =>
+  [...groupBy(some, ({ on, what, outcome }) => `${on}\0${what}\0${say(outcome)}`).values()].map((same) => ({
+    ...same[0],
+    lines: [...new Set(same.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
+  }));
+
 /** One sentence for a place on all its hosts: `/etc/hosts:7 on master-0, master-1: delete the line …`. */
 export function findingsInWords(some: readonly Finding[], say: (outcome: FindingOutcome) => string): string[] {
   const groups = new Map<string, { what: string; on: string[]; say: string }>();
-  for (const finding of some) {
+  for (const finding of mergeByPlace(some, say)) {
     const what =
       finding.lines.length === 0 ? finding.what : `${finding.what}:${firstOfList(finding.lines.map(String), 5)}`;
     const key = `${what}\0${say(finding.outcome)}`;

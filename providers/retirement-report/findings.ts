@@ -7,6 +7,8 @@ import { type RemovalSteps, planRemovals, plannedRemoval } from "../change/plann
 import type { Step } from "../change/step.ts";
 import type { Change, World } from "../change/world.ts";
 import { mapValues } from "../collections.ts";
+import { hostsFilePath } from "../hosts-file/entries.ts";
+import { deletableLines, judgeEntries } from "../hosts-file/verdicts.ts";
 import { canonicalAddress } from "../openshift/host/addresses.ts";
 import { onlyLeavingAs } from "../openshift/host/change-edits.ts";
 import {
@@ -58,6 +60,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   if (leftovers === undefined) return [];
   const words = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
   const plans = planRemovals(world, change);
+  const cleanup = judgeEntries(world, change);
   const api = apiUrls(world, change);
   const unit = nodeServiceOf(world);
   const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {
@@ -70,7 +73,10 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       if (leaving === on) return [];
       const place = { leaving, on, what: path };
       const word = words.get(leaving);
-      const removal = word && plannedRemoval(plans, on, path, word.whole);
+      const removal =
+        path === hostsFilePath
+          ? { type: "HostsFile", lines: deletableLines(cleanup[on], leaving) }
+          : word && plannedRemoval(plans, on, path, word.whole);
       const gone = new Set(removal?.lines);
       const led = new Set(
         servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
@@ -84,11 +90,12 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
         ? "keep it if it refers to the load balancer on that host; otherwise "
         : "";
       const advice = unless + adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
+      const harmless = known && ({ isHarmless: true } as const);
       // a kubeconfig that is not understood may lead there
       const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
       return [
         ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
-        ...(left.length > 0 ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }) }] : []),
+        ...(left.length > 0 ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmless }] : []),
       ];
     });
     return [...servers, ...others];

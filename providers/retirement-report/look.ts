@@ -6,7 +6,7 @@ import { filterKeys } from "../collections.ts";
 import type { Probes, SearchedHost } from "../lifecycle/probes.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
-import { type Unreachable, isReachable } from "../openshift/host/facts.ts";
+import { type HostAddresses, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import { askHost } from "../remote/host/host.ts";
@@ -20,7 +20,20 @@ import type { HostPatterns } from "../openshift/host/patterns.ts";
 const atOnce = 20;
 
 /** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
-export async function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+export function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+  // a node asks the control plane, and nothing of another node
+  const isForNodes = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
+  const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
+  return searchForLeftovers(session, world, change, staying);
+}
+
+/** @param staying the hosts whose files are searched */
+export async function searchForLeftovers(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  staying: HostAddresses,
+): Promise<Partial<World>> {
   const looked = leavingPatterns(world, change);
   if (looked.length === 0) return {};
   const hostFacts: Readonly<Record<string, Reached | Unreachable | undefined>> = {
@@ -28,9 +41,6 @@ export async function lookForLeftovers(session: LookAccess, world: World, change
     ...world.balancers,
     ...world.hosts,
   };
-  // a node asks the control plane, and nothing of another node
-  const isForNodes = looked.every(({ name }) => isLeavingNode(name, change));
-  const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
   // a leaving master that stays as a load balancer keeps its own files for a return
   const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const answers = runConcurrently(Object.entries(searched), atOnce, async ([name, address]) => {

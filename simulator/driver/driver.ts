@@ -1,6 +1,6 @@
 /** The `Driver` that runs the product against the model. It opens no connection and writes no file. */
 import type { Step, Steps } from "../../providers/change/step.ts";
-import { recordEndOn } from "../../providers/ledger/apply-end.ts";
+import { recordEndOn, recordOnMasters } from "../../providers/ledger/apply-end.ts";
 import type { AuditRecord, Driver, HostConnections } from "../../providers/lifecycle/session.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { etcdSteps } from "./etcd-steps.ts";
@@ -10,17 +10,19 @@ import { poolSteps } from "./pool-steps.ts";
 import { noAnswer, reachableAt, simulatedProbes } from "./probes.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";
 
+const appendFinished = (scope: StepScope) => async (host: string, lines: readonly string[]) => {
+  const machine = await Promise.resolve(scope.connect(host));
+  machine.finished = [...(machine.finished ?? []), ...lines];
+};
+
 /** The compiler requires an entry for every kind of step that the product has. */
 const steps: SimulatedSteps<keyof Steps> = {
   ...etcdSteps,
   ...fileSteps,
   ...nodeSteps,
   ...poolSteps,
-  "record-end": (scope, step) =>
-    recordEndOn(scope.context, step, async (host, lines) => {
-      const machine = await Promise.resolve(scope.connect(host));
-      machine.finished = [...(machine.finished ?? []), ...lines];
-    }),
+  "record-cleanup": (scope, { lines }) => recordOnMasters(scope.context, lines, appendFinished(scope)),
+  "record-end": (scope, step) => recordEndOn(scope.context, step, appendFinished(scope)),
 };
 
 /** `within`: some of the step's effects have happened. `error`: the step has failed by itself. */

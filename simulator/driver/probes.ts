@@ -2,12 +2,15 @@
 import { backupRunIn } from "../../providers/archive/names.ts";
 import type { StoredFile } from "../../providers/archive/remote/local-archive.ts";
 import { mapValues, withRecentResults } from "../../providers/collections.ts";
+import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
+import { findManagerComment } from "../../providers/hosts-file/facts.ts";
 import type {
   ClusterProbes,
   HostProbes,
   InventoryProbes,
   LocalProbes,
   Probes,
+  SearchedHost,
 } from "../../providers/lifecycle/probes.ts";
 import type { SurveyedMember } from "../../providers/openshift/etcd/member-survey.ts";
 import { type Unknown, type Unreachable, isReachable } from "../../providers/openshift/host/facts.ts";
@@ -21,6 +24,7 @@ import {
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { linesNaming } from "../../providers/openshift/host/patterns.ts";
+import type { FileMention } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
 import {
@@ -64,6 +68,15 @@ async function orUnknown<T extends object>(answer: Promise<T | Unreachable>): Pr
 const throughApi = <T>(cluster: Cluster, host: Host, read: () => T): Promise<T | Unreachable> =>
   onHost(cluster, host, (machine) => (cluster.serves(machine) ? read() : { unreachable: "connection refused" }));
 
+/** Only a machine that has /etc/hosts is searched, since the search would slow down every other story. */
+const mentionsOn = ({ files }: Machine, retiring: readonly SearchedHost[]): FileMention[] =>
+  Object.entries(hostsFilePath in files ? files : {}).flatMap(([path, { text }]) =>
+    retiring.flatMap(({ name, words }) => {
+      const lines = linesNaming(text, path === hostsFilePath ? words.short : words.whole);
+      return lines.length === 0 ? [] : [{ leaving: name, path, lines }];
+    }),
+  );
+
 const hostProbes = (cluster: Cluster): HostProbes => ({
   master: (host) => onHost(cluster, host, (machine) => masterFactsOf(cluster, machine)),
   node: (host) => onHost(cluster, host, (machine) => nodeFactsOf(cluster, machine)),
@@ -89,7 +102,14 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
         return { texts: Object.fromEntries(paths.map((path) => [path, textsOf(path)])) };
       }),
     ),
-  hostLeftovers: (host) => onHost(cluster, host, () => ({ named: [], unread: [], cut: "" })),
+  hostLeftovers: (host, retiring) =>
+    onHost(cluster, host, (machine) => ({ named: mentionsOn(machine, retiring), unread: [], cut: "" })),
+  hostsFile: (host) =>
+    onHost(cluster, host, (machine) => {
+      const file = fileFacts(hostsFilePath, textOf(machine, hostsFilePath));
+      const readOnly = findManagerComment(file.text);
+      return { file, ...(readOnly !== undefined && { readOnly }) };
+    }),
   missingCredentials: (_access, name, { address, machine }) => {
     const path = masterPaths.masterConfig;
     if (path in (cluster.machineAt(address)?.files ?? {})) return Promise.resolve(undefined);

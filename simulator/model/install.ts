@@ -1,4 +1,5 @@
 /** What openshift-ansible, a cloud and an administrator do to a simulated cluster, outside the product. */
+import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
 import { apiCertificatePath, etcdCertificatePaths } from "../../providers/openshift/master/certificates.ts";
 import type { AuthorityFacts } from "../../providers/openshift/master/facts.ts";
@@ -37,6 +38,8 @@ export interface ClusterShape {
   readonly flannel?: boolean;
   /** OpenShift SDN instead of flannel. Default: false. */
   readonly sdn?: boolean;
+  /** Every host has all of them in /etc/hosts. Default: false. */
+  readonly hostsFiles?: boolean;
 }
 
 const clusterCa = { openshift: sha256Hex("openshift-signer"), etcd: sha256Hex("etcd-signer") };
@@ -81,9 +84,15 @@ export function installCluster(shape: ClusterShape = {}): Cluster {
     routers.length === 0 ? [] : [80, 443].map((port) => texts.backendText(`router${port}`, routers, port));
   for (const [n, host] of firstHosts(shape.balancers ?? 2, site.balancer).entries())
     installHaproxy(cluster, machineFor(host), texts.haproxyCfg(masters, n === 1) + routerPools.join(""));
+  if (shape.hostsFiles === true) writeHostsFiles(cluster);
   cluster.leader = cluster.members[0]?.id ?? "";
   cluster.tick(86_400);
   return cluster;
+}
+
+function writeHostsFiles(cluster: Cluster): void {
+  const lines = cluster.machines.map(({ name, address }) => `${address} ${name} ${texts.shortName(name)}\n`);
+  for (const machine of cluster.machines) cluster.write(machine, hostsFilePath, `127.0.0.1 localhost\n${lines.join("")}`);
 }
 
 export function listInInventory({ inventory }: Cluster, group: string, line: string): void {

@@ -15,6 +15,7 @@ export const storyShapes = {
   "4 masters": { masters: 4 },
   "3 masters": { masters: 3 },
   "5 masters, no flannel": { masters: 5, flannel: false },
+  "4 masters with /etc/hosts": { hostsFiles: true },
   "4 masters, etcd on 3 hosts of its own": { members: [0, 1, 2].map(site.etcd) },
   "4 masters, etcd on 2 of them and 1 other host": { members: [site.master(0), site.master(1), site.etcd(2)] },
 } as const satisfies Record<string, ClusterShape>;
@@ -48,7 +49,10 @@ export interface StoryResult {
 }
 
 const startingStack = (shape: Story["shape"]): Promise<Stack> =>
-  adoptedStack({ ...storyShapes[shape], nodes: 2 }, { retireNodes: true, acknowledge: [...smallClusterRisks] });
+  adoptedStack({ ...storyShapes[shape], nodes: 2 }, {
+    retireNodes: true, acknowledge: [...smallClusterRisks],
+    ...("hostsFiles" in storyShapes[shape] && { etcHosts: "clean" }),
+  });
 
 function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }: UpOptions): string {
   const command = targets === undefined ? "up" : `up --target ${targets.join()}`;

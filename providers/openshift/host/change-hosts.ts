@@ -23,6 +23,8 @@ export interface ChangeHost {
   readonly sharedBalancer?: "declared" | "deleted";
   /** What depends on a host that is being retired, as Preflight has recorded it. */
   readonly dependents?: readonly string[];
+  /** With `etcHosts: clean`: it is retired, by this change or earlier, and /etc/hosts may still have its entries. */
+  readonly uncleaned?: UncleanedHost;
   /** Its member is down, as acknowledged. It lacks the role `etcd`, so nothing is done to that member. */
   readonly isMemberDown?: true;
   /** Its adoption waits for a later run. */
@@ -50,6 +52,13 @@ export interface LostRoles {
   readonly master?: string;
   readonly etcd?: ClusterHost;
   readonly node?: NodeBinding;
+}
+
+export interface UncleanedHost {
+  /** Of the operation that retires it. */
+  readonly id: string;
+  readonly host: ClusterHost;
+  readonly names?: HostNames;
 }
 
 /** What a declared host is called elsewhere. */
@@ -105,6 +114,7 @@ export const removedMembers = selector(({ lost }) => lost?.etcd);
 export const retiredNodeBindings = selector(({ lost }) => lost?.node);
 export const hostNamesOf = selector(({ names }) => names);
 export const recordedDependents = selector(({ dependents }) => dependents);
+export const uncleanedHosts = selector(({ uncleaned }) => uncleaned);
 export const logInsOf = selector(({ logIn }) => logIn);
 
 const operationKinds = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();

@@ -36,6 +36,9 @@ export class NoConnection extends Error {
   }
 }
 
+/** The host's key is not the one that is known for it. */
+export class OtherHostKey extends NoConnection {}
+
 /** The host offers only group exchange, which is slow. */
 export class OnlyGroupExchange extends NoConnection {}
 
@@ -147,9 +150,10 @@ function connectionFailure(
       cause,
     );
   const refused = check.refused();
-  if (refused) return new NoConnection(`${at}: ${refused.seen}`, refused.remedy, cause);
+  const Failure = refused?.verdict === "unknown" ? NoConnection : OtherHostKey;
+  if (refused) return new Failure(`${at}: ${refused.seen}`, refused.remedy, cause);
   if (/no matching host key/.test(cause.message))
-    return new NoConnection(
+    return new OtherHostKey(
       `${at}: it has no host key of the types ${check.file} knows it by (${check.types.join(", ")})`,
       "this may be another machine; compare its keys on the host's own console before changing the file",
       cause,

@@ -9,7 +9,7 @@ import { commandSent } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { runConcurrently, takingTurns } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { NoConnection, OnlyGroupExchange, openConnection, openTunnel } from "./connect.ts";
+import { NoConnection, OnlyGroupExchange, OtherHostKey, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { startCommand } from "./exec.ts";
 import { type HostKeyCheck, hostKeyCheck } from "./host-key.ts";
@@ -168,7 +168,8 @@ export class Connections {
     return this.#open(route, await hostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
       if (!(error instanceof NoConnection) || route.ignored.length === 0) throw error;
       const ignored = `not taken over from ssh's configuration: ${route.ignored.join(", ")}`;
-      throw new NoConnection(`${error.message} (${ignored})`, error.remedy, error);
+      const Failure = error instanceof OtherHostKey ? OtherHostKey : NoConnection;
+      throw new Failure(`${error.message} (${ignored})`, error.remedy, error);
     });
   }
 

@@ -16,6 +16,8 @@ export interface Finding {
   readonly outcome: FindingOutcome;
   /** The program on a staying host that reaches the API only through the leaving one. */
   readonly asks?: Asker;
+  /** Nothing uses the reference, so nothing has to be done about it. */
+  readonly isHarmless?: true;
 }
 
 /** The kubelet; this program's own `oc` on a master; the master's API and controllers. */

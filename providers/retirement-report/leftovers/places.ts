@@ -112,7 +112,11 @@ const knownPlaces: readonly KnownPlace[] = [
   },
   {
     globs: ["/etc/hosts"],
-    advice: () => "delete the line, or the name on it: whoever still resolves it gets an address that nobody answers",
+    advice: () => "delete the line, or remove the name from it if the line has other names too",
+  },
+  {
+    globs: ["/etc/fstab", "/etc/auto.*"],
+    advice: () => "move the data to another server, change that line, and mount the file system again",
   },
   {
     globs: ["/etc/resolv.conf"],

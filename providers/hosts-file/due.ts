@@ -1,0 +1,60 @@
+/** Decides whose entries are due for deletion, before any /etc/hosts is read. */
+import { successorOf } from "../change/declared-hosts.ts";
+import { isDistinctive } from "../change/host-names.ts";
+import { hasMember } from "../change/members.ts";
+import type { Change, World } from "../change/world.ts";
+import { filterKeys, mapValues } from "../collections.ts";
+import { hostsCleanedLine, recordedLines } from "../ledger/ends.ts";
+import { mastersAwaitingRestart } from "../master-config/plan.ts";
+import { addressMatcher } from "../openshift/host/addresses.ts";
+import { withHostNames, withLeaving } from "../openshift/host/change-edits.ts";
+import {
+  hasOperation,
+  hostNamesOf,
+  leavesAs,
+  leavingHosts,
+  uncleanedHosts,
+} from "../openshift/host/change-hosts.ts";
+import { ifReachable } from "../openshift/host/facts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
+import { unlessRefused } from "../text/refusal.ts";
+
+/** The change in which the hosts with entries leave again, so that their names and addresses can be looked up. */
+export function withUncleanedLeaving(change: Change): Change {
+  const earlier = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
+  const named = withHostNames(change, { ...mapValues(earlier, ({ names }) => names), ...hostNamesOf(change) });
+  return withLeaving(named, { ...leavingHosts(change), ...mapValues(earlier, ({ host }) => host) });
+}
+
+/** The retired hosts that have not had their cleanup. A name or address that is declared keeps its entries. */
+export function hostsDueForCleanup(world: World, change: Change): string[] {
+  const [recorded, all] = [recordedLines(world, change), withUncleanedLeaving(change)];
+  return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
+    recorded.has(hostsCleanedLine(id)) || successorOf(name, all) ? [] : [name],
+  );
+}
+
+/** Why no entry may be deleted in this run. A running API resolves the etcd members that it read at its start. */
+export function findRunHold(world: World, change: Change): string | undefined {
+  if (hasOperation(change, "return")) return "a master is returning";
+  const awaiting = unlessRefused(() => mastersAwaitingRestart(world, change));
+  return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
+}
+
+/**
+ * What of the host stays in the cluster after this change; undefined if nothing does.
+ * @param all the change in which that host leaves
+ */
+export function findClusterUse(name: string, world: World, change: Change, all: Change): string | undefined {
+  const [cluster, isMember] = [ifReachable(world.cluster), hasMember(name, world, all)];
+  if (cluster === undefined || cluster.unknown.length > 0 || isMember === undefined)
+    return "the cluster could not be queried";
+  if (isMember && !leavesAs(name, change, "etcd")) return "an etcd member stays on that host";
+  const isHost = addressMatcher(identityOf(name, all));
+  const isUsed = cluster.nodes.some(
+    (node) =>
+      !leavesAs(node.name, change, "node") &&
+      [node.name, node.called ?? "", node.address ?? ""].filter(isDistinctive).some(isHost),
+  );
+  return isUsed ? "a Node has its name or address" : undefined;
+}

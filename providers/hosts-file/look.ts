@@ -1,0 +1,145 @@
+/** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
+import type { LookAccess } from "../change/look-access.ts";
+import type { Change, CollectFacts, World } from "../change/world.ts";
+import { filterKeys, inChunks, mapValues } from "../collections.ts";
+import { findServedVolumes } from "../dependents/data.ts";
+import { collectStorage } from "../dependents/look.ts";
+import { returningHosts, stayingHosts, staysAs } from "../openshift/host/change-hosts.ts";
+import { type HostAddresses, type Unreachable, ifKnown, isReachable } from "../openshift/host/facts.ts";
+import { largestFile } from "../openshift/host/framed-answers.ts";
+import { addressesOf } from "../openshift/host/roles.ts";
+import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { runConcurrently } from "../remote/machine/concurrently.ts";
+import type { FileMention, HostLeftovers } from "../retirement-report/leftovers/host-files.ts";
+import { findClusterUse, findRunHold, hostsDueForCleanup, withUncleanedLeaving } from "./due.ts";
+import { hostsFilePath, parseHostsEntries } from "./entries.ts";
+import { entryOwners } from "./entry-owners.ts";
+import {
+  type HostsCleanupFacts,
+  type HostsFileFacts,
+  type RestorableHostsFile,
+  hostsFileScript,
+  parseHostsFileFacts,
+} from "./facts.ts";
+import { namePatterns } from "./verdicts.ts";
+
+const probedAtOnce = 20;
+
+/** A search names each retired host, and a command line has 128 KiB. */
+const namesPerSearch = 50;
+
+export const probeHostsFile = (host: RemoteHost): Promise<HostsFileFacts | Unreachable> =>
+  askHost(
+    host,
+    hostsFileScript(),
+    { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile },
+    parseHostsFileFacts,
+  );
+
+/** A host that has just failed to answer is not tried again. */
+async function probeHosts<T extends object>(
+  session: LookAccess,
+  world: World,
+  hosts: HostAddresses,
+  probe: (host: RemoteHost) => Promise<T | Unreachable | undefined>,
+): Promise<Record<string, T | Unreachable>> {
+  const answers = await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
+    const known: object | undefined = world.hosts[name] ?? world.balancers[name] ?? world.nodes[name];
+    const isSilent = known !== undefined && "unreachable" in known;
+    return [name, isSilent ? (known as Unreachable) : await probe(session.host(name, address))] as const;
+  });
+  return mapValues(Object.fromEntries(answers), (answer) => answer);
+}
+
+/** `world.hostsCleanup`, if a cleanup is due. */
+export async function collectDueCleanup(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  collect: CollectFacts,
+): Promise<Partial<World>> {
+  const names = hostsDueForCleanup(world, change);
+  if (names.length === 0) return {};
+  const all = withUncleanedLeaving(change);
+  const runHold = findRunHold(world, change);
+  const holds = Object.fromEntries(names.map((name) => [name, runHold ?? findClusterUse(name, world, change, all)]));
+  if (Object.values(holds).every((hold) => hold !== undefined))
+    return { hostsCleanup: { ready: [], held: mapValues(holds, (hold) => hold), files: {} } };
+  const ofRun = await collect("storage");
+  const storage = ofRun.storage === undefined ? await collectStorage(session, world, all, collect) : ofRun;
+  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, all, holds) };
+}
+
+/**
+ * @param world with the cluster's storage
+ * @param change in which the retired hosts leave
+ * @param holds for each retired host, why its entries have to wait, as far as that is known already
+ */
+export async function collectCleanupFacts(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  holds: Readonly<Record<string, string | undefined>>,
+): Promise<HostsCleanupFacts> {
+  const held = mapValues(holds, (hold, name) => hold ?? findServedVolume(name, world, change));
+  const ready = Object.keys(holds).filter((name) => !(name in held));
+  if (ready.length === 0) return { ready, held, files: {} };
+  const { probes } = session.driver;
+  const ownerOf = entryOwners(world, change);
+  const files = await probeHosts(session, world, addressesOf(stayingHosts(change)), async (host) => {
+    const facts = await probes.hostsFile(host);
+    if (!isReachable(facts)) return facts;
+    const listed = new Set(facts.readOnly === undefined ? parseHostsEntries(facts.file.text).map(ownerOf) : []);
+    const searched = ready.filter((name) => listed.has(name)).map((name) => ({ name, words: namePatterns(name, change) }));
+    const references: FileMention[] = [];
+    for (const some of inChunks(searched, namesPerSearch)) {
+      const found = await probes.hostLeftovers(host, some);
+      if (!isReachable(found)) return found;
+      if (found.cut !== "") return { unreachable: `the search of its files was incomplete (${found.cut})` };
+      references.push(...usedReferences(found));
+    }
+    return { ...facts, references };
+  });
+  return { ready, held, files };
+}
+
+function findServedVolume(name: string, world: World, change: Change): string | undefined {
+  const storage = ifKnown(world.storage);
+  if (storage === undefined) return "the cluster's volumes could not be listed";
+  const [volume] = findServedVolumes(name, storage, world, change).found ?? [];
+  return volume && `that host ${volume.relation}`;
+}
+
+/** A kubeconfig only uses the server of its current context. */
+const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention[] =>
+  named.flatMap((mention) => {
+    const used = kubeconfigs.find(({ path }) => path === mention.path)?.lines;
+    const lines = mention.lines.filter((line) => used?.includes(line) ?? true);
+    return mention.path === hostsFilePath || lines.length === 0 ? [] : [{ ...mention, lines }];
+  });
+
+/** `world.hostsRestore`, if a master returns. There may be hundreds of nodes, so they are only read after a cleanup. */
+export async function collectRestorableFiles(
+  session: LookAccess,
+  world: World,
+  change: Change,
+): Promise<Partial<World>> {
+  const pattern = Object.keys(returningHosts(change))
+    .map((name) => namePatterns(name, change).short)
+    .join("|");
+  if (pattern === "") return {};
+  const { probes } = session.driver;
+  const probe = async (host: RemoteHost): Promise<RestorableHostsFile | Unreachable | undefined> => {
+    const kept = await probes.keptTexts(host, [hostsFilePath], pattern);
+    if ("unknown" in kept) return { unreachable: kept.unknown };
+    const copies = kept.texts[hostsFilePath] ?? [];
+    const facts = copies.length === 0 ? undefined : await probes.hostsFile(host);
+    return isReachable(facts) ? { ...facts, copies } : facts;
+  };
+  const hosts = addressesOf(stayingHosts(change));
+  const controlPlane = filterKeys(hosts, (name) => staysAs(name, change, "master", "etcd", "balancer"));
+  const files = await probeHosts(session, world, controlPlane, probe);
+  if (change.settings.etcHosts !== "clean" && !Object.values(files).some((facts) => isReachable(facts))) return {};
+  const nodes = filterKeys(hosts, (name) => !(name in controlPlane));
+  return { hostsRestore: { ...files, ...(await probeHosts(session, world, nodes, probe)) } };
+}

@@ -1,0 +1,72 @@
+/** Decides, for each declared host, which entries of the retired hosts are deleted and which are kept. */
+import { type RemovalSteps, planRemovals, plannedRemoval } from "../change/planned-removals.ts";
+import type { Change, World } from "../change/world.ts";
+import { groupBy, mapValues } from "../collections.ts";
+import { isIpLiteral } from "../openshift/host/addresses.ts";
+import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
+import { identityOf } from "../openshift/host/identity.ts";
+import { type HostPatterns, hostPatterns } from "../openshift/host/patterns.ts";
+import { withUncleanedLeaving } from "./due.ts";
+import { type HostsEntry, parseHostsEntries } from "./entries.ts";
+import { entryOwners } from "./entry-owners.ts";
+import type { SearchedHostsFile } from "./facts.ts";
+
+/** The entries of one retired host in one file. */
+export interface EntryVerdict {
+  readonly retired: string;
+  readonly entries: readonly HostsEntry[];
+  /** Why they are kept; absent if they may be deleted. */
+  readonly kept?: string;
+}
+
+export interface FileVerdicts {
+  readonly file: FileFacts;
+  readonly verdicts: readonly EntryVerdict[];
+}
+
+export const deletableLines = (file: FileVerdicts | undefined, name: string): number[] =>
+  (file?.verdicts ?? []).flatMap(({ retired, entries, kept }) =>
+    retired === name && kept === undefined ? entries.map(({ line }) => line) : [],
+  );
+
+/** Finds the references that need an entry: those by name. */
+export function namePatterns(name: string, change: Change): HostPatterns {
+  const names = identityOf(name, change).addresses.filter((word) => !isIpLiteral(word));
+  const { short } = hostPatterns(name, names);
+  return { whole: short, short };
+}
+
+/** By declared host that answered. */
+export function judgeEntries(world: World, change: Change): Record<string, FileVerdicts> {
+  const { ready = [], files = {} } = world.hostsCleanup ?? {};
+  if (ready.length === 0) return {};
+  const all = withUncleanedLeaving(change);
+  const [ownerOf, isReady] = [entryOwners(world, all), new Set(ready)];
+  const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
+  const plans = hasReferences ? planRemovals(world, change) : [];
+  return mapValues(files, (facts, host) => {
+    if (!isReachable(facts)) return undefined;
+    const byOwner = groupBy(parseHostsEntries(facts.file.text), ownerOf);
+    const verdicts = [...byOwner].flatMap(([retired, entries]): EntryVerdict[] => {
+      if (retired === undefined || !isReady.has(retired)) return [];
+      const kept = facts.readOnly ?? findRemainingReference({ host, retired }, facts, plans, all);
+      return [{ retired, entries, ...(kept !== undefined && { kept }) }];
+    });
+    return { file: facts.file, verdicts };
+  });
+}
+
+/** haproxy, for example, does not start with a server name that it cannot resolve. */
+function findRemainingReference(
+  { host, retired }: { readonly host: string; readonly retired: string },
+  { references }: SearchedHostsFile,
+  plans: RemovalSteps,
+  change: Change,
+): string | undefined {
+  const remaining = references.find(({ leaving, path, lines }) => {
+    if (leaving !== retired) return false;
+    const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
+    return lines.some((line) => !removed.includes(line));
+  });
+  return remaining && `${remaining.path} still uses that name`;
+}

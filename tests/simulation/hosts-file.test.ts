@@ -1,0 +1,207 @@
+/** `etcHosts: clean` in whole runs: what is deleted, what is kept, and what a return puts back. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
+import { failAt, killAt } from "../../simulator/interruption.ts";
+import { addNode, editHaproxies, installNode, site } from "../../simulator/model/install.ts";
+import { textOf } from "../../simulator/model/machine.ts";
+import { nfsVolume } from "../../simulator/model/workloads.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import type { StackConfig } from "../../simulator/config.ts";
+import type { Run, Stack } from "../../simulator/stack.ts";
+
+const [m0, m2, m3] = [site.master(0).name, site.master(2).name, site.master(3).name];
+const [n0, n1, lb0] = [site.node(0).name, site.node(1).name, site.balancer(0).name];
+const entry = `192.168.55.21 ${m3} master-3\n`;
+
+const newStack = (more: Partial<StackConfig> = {}): Promise<Stack> =>
+  adoptedStack({ hostsFiles: true, nodes: 2 }, { etcHosts: "clean", retireNodes: true, ...more });
+
+const hostsOn = ({ cluster }: Stack, name: string): string => textOf(cluster.machine(name), hostsFilePath);
+const allFiles = (stack: Stack): string[] => stack.cluster.machines.map(({ name }) => hostsOn(stack, name));
+/** The other machines that have the entry of a host. */
+const listing = (stack: Stack, retired = m3): string[] =>
+  stack.cluster.machines.flatMap(({ name }) => (name !== retired && hostsOn(stack, name).includes(retired) ? name : []));
+const hostsEdits = ({ actions }: Run): string[] => actions.filter((action) => action.endsWith(" hosts"));
+const append = (stack: Stack, host: string, text: string): void =>
+  stack.cluster.edit(stack.cluster.machine(host), hostsFilePath, (before) => before + text);
+const assertIdle = async (stack: Stack): Promise<void> => assert.deepEqual((await stack.mustUp()).steps, []);
+
+describe("a retirement", () => {
+  it("deletes the entries after the APIs have restarted, and the plan shows it", async () => {
+    const stack = await newStack();
+    const before = hostsOn(stack, m0);
+    const run = await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(listing(stack), []);
+    assert.equal(hostsOn(stack, m0), before.replace(entry, ""));
+    assert.equal(hostsOn(stack, m3), before);
+    assert.match(run.plan, /\/etc\/hosts +7 hosts: delete the entries of master-3/);
+    assert.doesNotMatch(run.plan, /\/etc\/hosts names/);
+    const lastRestart = run.actions.findLastIndex((action) => action.startsWith("restart-master"));
+    assert.ok(lastRestart < run.actions.indexOf("edit master-0 hosts"));
+    await assertIdle(stack);
+  });
+
+  it("touches nothing without the key, and cleans up once the key is set", async () => {
+    const stack = await newStack({ etcHosts: "keep" });
+    assert.deepEqual(hostsEdits(await stack.deleteLine(m3).mustUp()), []);
+    assert.equal("HostsFile" in stack.state.resources, false);
+    const run = await stack.waitDays(90).configure({ etcHosts: "clean" }).mustUp();
+    assert.deepEqual(run.actions, hostsEdits(run));
+    assert.deepEqual(listing(stack), []);
+    await assertIdle(stack);
+  });
+
+  it("of nodes cleans up on the other nodes too, with one edit for each file", async () => {
+    const stack = await newStack();
+    const run = await stack.deleteLine(n1).deleteLine(m3).mustUp();
+    assert.equal(hostsEdits(run).length, 6);
+    assert.deepEqual([listing(stack, n1), listing(stack, m3)], [[m3], [n1]]);
+  });
+
+  it("is cleaned up once: an entry that is added later stays, also after the masters' record has rolled over", async () => {
+    const stack = await newStack();
+    await stack.deleteLine(m3).mustUp();
+    append(stack, m0, entry);
+    await assertIdle(stack);
+    for (const machine of stack.cluster.machines) machine.finished = [];
+    assert.deepEqual(hostsEdits(await stack.mustUp()), []);
+    assert.deepEqual(listing(stack), [m0]);
+  });
+
+  it("converges after a kill at any edit", async () => {
+    for (const phase of ["before", "after"] as const) {
+      const stack = await newStack();
+      await stack.deleteLine(m3).mustUp({ stop: killAt((step) => step.do === "edit" && step.host === lb0, phase) });
+      await stack.mustUp();
+      assert.deepEqual(listing(stack), []);
+      await assertIdle(stack);
+    }
+  });
+});
+
+describe("the cleanup waits", () => {
+  it("while an API restart is pending", async () => {
+    const stack = await newStack({ restart: "later" });
+    const run = await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(hostsEdits(run), []);
+    assert.match(run.notes.join(), /\/etc\/hosts keeps master-3 for now: an API restart is pending/);
+    await assertIdle(stack);
+    await stack.configure({ restart: "now" }).mustUp();
+    assert.deepEqual(listing(stack), []);
+  });
+
+  it("for a node that does not answer", async () => {
+    const stack = await adoptedStack({ hostsFiles: true, nodes: 2, flannel: false }, { etcHosts: "clean" });
+    stack.cluster.machine(n0).ssh = false;
+    const run = await stack.deleteLine(m3).mustUp();
+    assert.match(run.notes.join(), /\/etc\/hosts on node-0 could not be checked/);
+    assert.deepEqual(listing(stack), [n0]);
+    await assertIdle(stack);
+    stack.cluster.machine(n0).ssh = true;
+    assert.deepEqual((await stack.mustUp()).actions, ["edit node-0 hosts"]);
+  });
+
+  it("for a host whose edit fails, and the retirement finishes all the same", async () => {
+    const stack = await newStack();
+    const at = ({ host, title }: { host: string; title: string }) => host === n0 && title.startsWith(hostsFilePath);
+    const run = await stack.deleteLine(m3).up({ stop: failAt(at) });
+    assert.deepEqual([run.error, listing(stack)], ["", [n0]]);
+    assert.ok(run.steps.some((step) => step.do === "report"));
+    assert.deepEqual((await stack.mustUp()).actions, ["edit node-0 hosts"]);
+    await assertIdle(stack);
+  });
+
+  it("while the retired host serves a volume", async () => {
+    const stack = await newStack();
+    stack.cluster.volumes.push(nfsVolume("registry", m3));
+    const run = await stack.acknowledge(`lost-replicas:${m3}`).deleteLine(m3).mustUp();
+    assert.match(run.notes.join(), /keeps master-3 for now: that host serves the NFS volume registry/);
+    assert.equal(listing(stack).length, 7);
+    stack.cluster.volumes = [];
+    await stack.mustUp();
+    assert.deepEqual(listing(stack), []);
+  });
+});
+
+describe("an entry is kept", () => {
+  it("for a master that only leaves etcd, and for a node that keeps its member", async () => {
+    const member = site.etcd(0);
+    const members = [...[0, 1, 2, 3].map(site.master), member];
+    const stack = await adoptedStack({ hostsFiles: true, members }, { etcHosts: "clean", retireNodes: true });
+    installNode(stack.cluster, stack.cluster.machine(member.name));
+    await stack.putLine(member.name, {}, "nodes").mustUp();
+    const before = allFiles(stack);
+    assert.ok((await stack.deleteLine(member.name, "nodes").mustUp()).actions.includes("delete-node etcd-0"));
+    await stack.acknowledge("even-members").putLine(m3, { etcd: false }).mustUp();
+    assert.deepEqual(allFiles(stack), before);
+  });
+
+  it("if a Node has taken the retired host's place", async () => {
+    const stack = await newStack({ etcHosts: "keep" });
+    await stack.deleteLine(m3).mustUp();
+    addNode(stack.cluster, site.master(3));
+    assert.deepEqual(hostsEdits(await stack.configure({ etcHosts: "clean" }).mustUp()), []);
+  });
+
+  it("if its line has another name, or the address of another host", async () => {
+    const stack = await newStack();
+    const lines = `192.168.55.21 ${m3} api.example.com\n192.168.55.5 ${m3}\n`;
+    append(stack, m0, lines);
+    const run = await stack.deleteLine(m3).mustUp();
+    assert.ok(hostsOn(stack, m0).endsWith(lines) && !hostsOn(stack, m0).includes(entry));
+    assert.match(run.plan.replaceAll(/\s+/g, " "), /\/etc\/hosts names master-3.example.com on master-0.example.com/);
+  });
+
+  it("in a file that a configuration manager owns, and the plan says so", async () => {
+    const stack = await newStack();
+    append(stack, n0, "# Ansible managed\n");
+    const run = await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(listing(stack), [n0]);
+    assert.match(run.notes.join(), /on node-0 is not cleaned up: a comment in it says that Ansible manages it/);
+    await assertIdle(stack);
+  });
+
+  it("on a load balancer whose configuration still uses the name", async () => {
+    const stack = await newStack();
+    editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);
+    const run = await stack.deleteLine(m3).mustUp();
+    assert.deepEqual(listing(stack), [lb0, site.balancer(1).name]);
+    assert.match(run.notes.join(), /haproxy.cfg still uses that name/);
+  });
+});
+
+describe("a return", () => {
+  for (const etcHosts of ["clean", "keep"] as const)
+    it(`first restores every file byte for byte, with etcHosts: ${etcHosts}`, async () => {
+      const stack = await newStack();
+      const before = allFiles(stack);
+      await stack.deleteLine(m3).mustUp();
+      const run = await stack.waitDays(30).configure({ etcHosts }).putLine(m3).mustUp();
+      assert.deepEqual(run.actions.slice(0, 7), hostsEdits(run));
+      assert.deepEqual(allFiles(stack), before);
+      assert.match(run.plan, /\/etc\/hosts +7 hosts: put back its entries/);
+      await assertIdle(stack);
+      await stack.deleteLine(m3).configure({ etcHosts: "clean" }).mustUp();
+      assert.deepEqual(listing(stack), []);
+    });
+
+  it("keeps what was edited since, and the deletion of another host's entry", async () => {
+    const stack = await newStack({ acknowledge: ["below-three-masters", "even-members"] });
+    const before = hostsOn(stack, m0);
+    await stack.deleteLine(m3).mustUp();
+    await stack.deleteLine(m2).mustUp();
+    append(stack, m0, "10.0.0.1 new\n");
+    await stack.putLine(m3).mustUp();
+    assert.equal(hostsOn(stack, m0), `${before.replace(/.*master-2\n/, "")}10.0.0.1 new\n`);
+  });
+
+  it("says where the entry could not be put back", async () => {
+    const stack = await newStack();
+    await stack.deleteLine(m3).mustUp();
+    append(stack, n0, "# This file is managed by Puppet\n");
+    const { plan } = await stack.putLine(m3).mustUp();
+    assert.match(plan.replaceAll(/\s+/g, " "), /put master-3.example.com back into \/etc\/hosts on node-0 manually/);
+    assert.ok(!listing(stack).includes(n0));
+  });
+});

@@ -14,6 +14,7 @@ const commands: Readonly<Record<OwnCommandName, () => Promise<SubcommandRun>>> =
   migrate: async () => (await import("./migrate.ts")).migrateCommand,
   doctor: async () => (await import("./doctor.ts")).doctorCommand,
   plan: async () => (await import("./plan.ts")).planCommand,
+  report: async () => (await import("./report.ts")).reportCommand,
   record: async () => (await import("./record.ts")).showRecordCommand,
   backup: async () => (await import("./backup.ts")).backupCommand,
   drill: async () => (await import("./drill.ts")).drillCommand,

@@ -133,6 +133,18 @@ accept; 1 when something has to be mended first, or nothing could be asked.`,
     example: "--html --output plan.html",
     manual: { page: "docs/approval.md", section: "What does the change board approve?" },
   },
+  report: {
+    what: "what is left to do for the retired hosts; changes nothing",
+    usage: `[<host>…] [--html | --json] [--output <file>]\n    ${whichStack}`,
+    details: `  <host>  only these retired hosts; by default all in the stack's state
+It checks the hosts again, so an action disappears once it is done. Nothing
+further is run on an address whose host key or machine id has changed.
+
+Exit status: 0 when nothing is left but wiping the disk; 1 when anything else
+is left, or could not be checked.`,
+    example: "master-3",
+    manual: { page: "docs/retired-host.md" },
+  },
   record: {
     what: "the runs that changed something, and their steps",
     usage: `[<run>] [--journals] [--commands] [--all]

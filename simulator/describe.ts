@@ -2,7 +2,15 @@
 import type { Step } from "../providers/change/step.ts";
 import { shortName } from "./model/texts.ts";
 
-const readOnlySteps: readonly Step["do"][] = ["backup", "snapshot", "prune", "prove-cluster", "report", "record-cleanup", "record-end"];
+const readOnlySteps: readonly Step["do"][] = [
+  "backup",
+  "snapshot",
+  "prune",
+  "prove-cluster",
+  "report",
+  "record-cleanup",
+  "record-end",
+];
 
 /** Backups and reports change nothing in the cluster. */
 export const changesCluster = (step: Step): boolean => !readOnlySteps.includes(step.do);

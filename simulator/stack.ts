@@ -1,7 +1,9 @@
 /** A Pulumi stack on a simulated cluster. A story edits its configuration, changes the cluster, and runs `up`. */
 import { diagnose } from "../commands/doctor.ts";
 import type { Diagnosis } from "../commands/documents/diagnosis.ts";
+import { checkRetiredHosts, retirementsInState } from "../commands/report.ts";
 import type { Step } from "../providers/change/step.ts";
+import type { FollowUpReport } from "../providers/follow-up/report.ts";
 import type { Probes } from "../providers/lifecycle/probes.ts";
 import { Session } from "../providers/lifecycle/session.ts";
 import { type Settings, checkSettings } from "../providers/settings.ts";
@@ -153,10 +155,24 @@ export class Stack {
   }
 
   doctor(probes?: UpOptions["probes"]): Promise<Diagnosis> {
+    return this.#runCommand((session) => diagnose(session, true), probes);
+  }
+
+  report(hosts: readonly string[] = [], probes?: UpOptions["probes"]): Promise<FollowUpReport> {
+    const resources = Object.entries(this.state.resources).map(([label, resource]) => ({
+      type: `pulumi-nodejs:dynamic/openshift:${label}`,
+      ...resource,
+    }));
+    const stored = retirementsInState(JSON.stringify({ deployment: { resources } }));
+    return this.#runCommand((session) => checkRetiredHosts(session, stored, hosts), probes);
+  }
+
+  /** Runs a command that changes nothing. */
+  #runCommand<T>(command: (session: Session) => Promise<T>, probes: UpOptions["probes"]): Promise<T> {
     const simulated = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
     const driver = { ...simulated, probes: { ...simulated.probes, ...probes?.(simulated.probes) } };
     const session = new Session(checkSettings({ ...this.config }), driver);
-    return diagnose(session, true).finally(() => session.close());
+    return command(session).finally(() => session.close());
   }
 
   #settings(): Settings | Refusal {

@@ -53,7 +53,12 @@ const listVolumes = (kind: string, names: readonly string[]): string =>
 const podsOf = ({ room }: World): readonly RoomPod[] => ifKnown(room)?.pods ?? [];
 
 /** Volumes that are mounted over the network from this host. */
-export function findServedVolumes(name: string, storage: StorageFacts, world: World, change: Change): Partial<Dependents> {
+export function findServedVolumes(
+  name: string,
+  storage: StorageFacts,
+  world: World,
+  change: Change,
+): Partial<Dependents> {
   const isThisHost = serverMatcher(name, storage, world, change);
   const isRemote = ({ servers, glusterEndpoints }: RemoteSources): boolean =>
     servers.length + glusterEndpoints.length > 0;

@@ -8,13 +8,7 @@ import { hostsCleanedLine, recordedLines } from "../ledger/ends.ts";
 import { mastersAwaitingRestart } from "../master-config/plan.ts";
 import { addressMatcher } from "../openshift/host/addresses.ts";
 import { withHostNames, withLeaving } from "../openshift/host/change-edits.ts";
-import {
-  hasOperation,
-  hostNamesOf,
-  leavesAs,
-  leavingHosts,
-  uncleanedHosts,
-} from "../openshift/host/change-hosts.ts";
+import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../openshift/host/change-hosts.ts";
 import { ifReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { unlessRefused } from "../text/refusal.ts";

@@ -68,7 +68,12 @@ const managersByComment: readonly (readonly [comment: RegExp, manager: string])[
 
 /** Why the comments of the file forbid an edit; undefined if they do not. */
 export function findManagerComment(text: string): string | undefined {
-  const comments = text.split("\n").filter((line) => line.replace(/^\uFEFF/, "").trimStart().startsWith("#"));
+  const comments = text.split("\n").filter((line) =>
+    line
+      .replace(/^\uFEFF/, "")
+      .trimStart()
+      .startsWith("#"),
+  );
   const [, manager] = managersByComment.find(([pattern]) => comments.some((line) => pattern.test(line))) ?? [];
   return manager && `a comment in it says that ${manager} manages it`;
 }
@@ -84,6 +89,7 @@ export function parseHostsFileFacts(stdout: string): HostsFileFacts | Unreachabl
   const readOnly =
     hosts.state !== 0 && hosts.state !== "absent"
       ? unread
-      : ((Object.hasOwn(reasonsByFinding, found) ? reasonsByFinding[found] : undefined) ?? findManagerComment(file.text));
+      : ((Object.hasOwn(reasonsByFinding, found) ? reasonsByFinding[found] : undefined) ??
+        findManagerComment(file.text));
   return { file, ...(readOnly !== undefined && { readOnly }) };
 }

@@ -90,7 +90,9 @@ export async function collectCleanupFacts(
     const facts = await probes.hostsFile(host);
     if (!isReachable(facts)) return facts;
     const listed = new Set(facts.readOnly === undefined ? parseHostsEntries(facts.file.text).map(ownerOf) : []);
-    const searched = ready.filter((name) => listed.has(name)).map((name) => ({ name, words: namePatterns(name, change) }));
+    const searched = ready
+      .filter((name) => listed.has(name))
+      .map((name) => ({ name, words: namePatterns(name, change) }));
     const references: FileMention[] = [];
     for (const some of inChunks(searched, namesPerSearch)) {
       const found = await probes.hostLeftovers(host, some);

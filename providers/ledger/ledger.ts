@@ -224,7 +224,9 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
   );
 
 /** New values for the fields that all operations have, or for those of a removal; undefined removes one. */
-export type OperationUpdate = Partial<Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "hostsCleaned">>;
+export type OperationUpdate = Partial<
+  Pick<Operation, keyof typeof operationFields> & Pick<Removal, "dependents" | "hostsCleaned">
+>;
 
 export function updateOperations(
   ledger: Ledger,

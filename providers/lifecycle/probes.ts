@@ -6,6 +6,7 @@ import type { KeptFile } from "../change/undeclared-facts.ts";
 import type { LocalFacts } from "../change/world.ts";
 import type { EgressFacts } from "../dependents/egress-facts.ts";
 import type { StorageFacts } from "../dependents/storage-facts.ts";
+import type { MachineAnswer } from "../follow-up/facts.ts";
 import type { HostsFileFacts } from "../hosts-file/facts.ts";
 import type { ProfileFacts, ProfileQuery } from "../master-comparison/profile.ts";
 import type { ArchivedCredentials, KeptTexts, MachineSeen } from "../master-return/facts.ts";
@@ -23,6 +24,8 @@ import type { InventoryFacts } from "../openshift/inventory/facts.ts";
 import type { InventoryTexts } from "../openshift/inventory/texts.ts";
 import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import type { RemoteHost, ScriptRunner } from "../remote/host/host.ts";
+import type { Credential } from "../retirement-report/credential-table.ts";
+import type { CredentialFacts } from "../retirement-report/find-credentials.ts";
 import type { ClusterLeftovers } from "../retirement-report/leftovers/cluster.ts";
 import type { HostLeftovers } from "../retirement-report/leftovers/host-files.ts";
 import type { HostPatterns } from "../openshift/host/patterns.ts";
@@ -51,6 +54,9 @@ export interface HostProbes {
   keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
   /** Files that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
+  machine(host: RemoteHost): Promise<MachineAnswer>;
+  /** The credentials on a retired host. */
+  credentials(host: RemoteHost, table: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Credentials that a retired master lacks, and the archive that has them. */
   missingCredentials(

@@ -34,6 +34,7 @@ import {
 import { planHash } from "../pages/plan-hash.ts";
 import { planPage } from "../pages/plan-page.ts";
 import type { RetirementRecord } from "../retirement-report/record.ts";
+import type { HostReport } from "../pages/follow-up.ts";
 import { formatDuration } from "../text/duration.ts";
 import type { Refusal } from "../text/refusal.ts";
 import { planVariable, refusalUnlessApproved } from "./approval.ts";
@@ -62,7 +63,7 @@ export class RunPages {
   #degraded: readonly MasterFault[] = [];
   readonly #done: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
-  readonly #reports: RetirementRecord[] = [];
+  readonly #reports: HostReport[] = [];
   readonly #troubles: string[] = [];
   readonly #found = new Set<string>();
   #since = 0;
@@ -206,7 +207,7 @@ export class RunPages {
   }
   /** What a step of the last resource has found. */
   reported(step: Step, record: object): void {
-    if (step.do === "report") this.#reports.push(record as RetirementRecord);
+    if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterProof).troubles);
   }
 

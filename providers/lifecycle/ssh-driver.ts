@@ -13,6 +13,7 @@ import type { LocalFacts } from "../change/world.ts";
 import { probeEgress, probeStorage } from "../dependents/look.ts";
 import { surveyThrough } from "../etcd-membership/look.ts";
 import { orLaterSnapshot } from "../etcd-snapshot/look.ts";
+import { probeMachine } from "../follow-up/look-machine.ts";
 import { probeHostsFile } from "../hosts-file/look.ts";
 import { orLaterBackup } from "../master-backup/apply.ts";
 import { probeProfile } from "../master-comparison/look.ts";
@@ -37,6 +38,7 @@ import { lockAll } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
+import { probeCredentials } from "../retirement-report/look-credentials.ts";
 import { probeClusterLeftovers, probeHostLeftovers } from "../retirement-report/look.ts";
 import { messageOf } from "../text/refusal.ts";
 import type { ProbeContext, Probes } from "./probes.ts";
@@ -64,6 +66,8 @@ const probes: Probes = {
   keptBalancerFiles: probeKeptFiles,
   keptTexts: probeKeptTexts,
   hostLeftovers: probeHostLeftovers,
+  machine: probeMachine,
+  credentials: probeCredentials,
   hostsFile: probeHostsFile,
   missingCredentials: lookAtCredentials,
   newMachine: lookAtNewMachine,

@@ -1,6 +1,5 @@
 /** What a run has done, at its end. */
-import { sumOf } from "../collections.ts";
-import type { RetirementRecord } from "../retirement-report/record.ts";
+import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { formatDuration } from "../text/duration.ts";
 import { ownCommand } from "../text/own-command.ts";
 import { countedNoun, firstItems, labelledItems } from "./layout.ts";
@@ -29,7 +28,7 @@ export interface RunEnd {
   readonly notes?: readonly string[];
   /** Folder of the copies, where this run has taken some. */
   readonly backups: string | undefined;
-  readonly reports: readonly RetirementRecord[];
+  readonly reports: readonly HostReport[];
   /** Hosts that the next `up` does, with the reason. */
   readonly leftBehind: Readonly<Record<string, string>>;
   /** What must not be done with a host that left. */
@@ -54,7 +53,7 @@ export function endPage(end: RunEnd): string {
   ];
   const otherwise = adopted.length > 0 ? `${countedNoun(adopted.length, "master")} adopted` : "mended what had changed";
   const who = done.join("; ") || otherwise;
-  const named = reports.flatMap((report) => report.stillNamed);
+  const followUp = summarizeFollowUp(reports);
   const behind = Object.entries(leftBehind).map(([host, why]) => `${host}: ${why}`);
   return [
     `${who}: ${countedNoun(steps, "step")} in ${formatDuration(seconds)}`,
@@ -63,13 +62,10 @@ export function endPage(end: RunEnd): string {
     ...labelledItems("not well", troubles),
     ...labelledItems("notes", end.notes ?? []),
     ...labelledItems("never", never),
-    ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, `\`${reportCommand}\``)),
+    ...labelledItems("dependents", firstItems(end.dependents ?? [], mostShown, `\`${reportHint}\``)),
     ...labelledItems("backups", backups === undefined ? [] : [backups]),
     ...labelledItems("left behind", firstItems(behind, mostShown, "the next `pulumi up` does them all")),
-    ...labelledItems("left to you", [
-      ...firstItems(named, mostShown, `\`${reportCommand}\``),
-      ...credentialsIn(reports),
-    ]),
+    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `details: \`${reportHint}\``], 2),
   ].join("\n");
 }
 
@@ -79,16 +75,4 @@ export const degradedLines = (faults: readonly string[]): string[] =>
 const inState = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
 
-const reportCommand = "pulumi stack output report --json";
-
-/** What on retired hosts still opens the cluster. */
-function credentialsIn(reports: readonly RetirementRecord[]): string[] {
-  const count = sumOf(reports, (report) => report.credentials.length);
-  if (count === 0) return [];
-  // not "there": the line before names hosts that stay
-  const where = `on the retired ${reports.length === 1 ? "host" : "hosts"}`;
-  const what = reports.every(({ destroyed }) => destroyed === true)
-    ? `the backups and etcd's data ${where}, when nobody needs the way back`
-    : `${countedNoun(count, "credential")} ${where} that still open the cluster`;
-  return [`destroy ${what}: \`${reportCommand}\` has the commands`];
-}
+const reportHint = ownCommand("report");

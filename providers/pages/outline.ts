@@ -155,7 +155,7 @@ export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): s
         `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
     );
 
-/** One sentence for each earlier retirement whose leftovers this plan removes. */
+/** The earlier retirements whose leftovers this plan removes. Those on the same hosts share a sentence. */
 export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
   const now = leavingNow(change, before);
@@ -164,10 +164,15 @@ export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "bef
       .flatMap(({ takesOut = [] }) => takesOut)
       .filter((name) => !now.includes(name) && !isLeavingNode(name, change)),
   );
-  return [...earlier].map((name) => {
-    const hosts = steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host);
-    return `${name} left earlier and is still named on ${hostsInBrief(hosts, change)}: that is taken out too`;
-  });
+  const hostsNaming = (name: string): string =>
+    hostsInBrief(
+      steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
+      change,
+    );
+  return [...groupBy(earlier, hostsNaming)].map(
+    ([hosts, names]) =>
+      `${firstOfList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
+  );
 }
 
 function headline({ change, before }: Plan, leaving: readonly string[]): string {

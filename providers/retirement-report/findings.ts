@@ -95,7 +95,9 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
       return [
         ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
-        ...(left.length > 0 ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmless }] : []),
+        ...(left.length > 0
+          ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmless }]
+          : []),
       ];
     });
     return [...servers, ...others];

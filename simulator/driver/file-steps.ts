@@ -1,17 +1,20 @@
 /** Steps that back up, restore and edit files, and the final report. */
 import type { BackupKind } from "../../providers/archive/names.ts";
 import type { ClusterProof } from "../../providers/cluster-proof/plan.ts";
+import { hostOfChange } from "../../providers/change/apply-context.ts";
 import type { Step } from "../../providers/change/step.ts";
 import { filterKeys } from "../../providers/collections.ts";
 import { type BackupRecord, setOfBackup } from "../../providers/master-backup/apply.ts";
 import { returningHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { credentialsOf } from "../../providers/retirement-report/credential-table.ts";
 import { retirementRecord } from "../../providers/retirement-report/record.ts";
 import { Refusal } from "../../providers/text/refusal.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
 import type { Archive } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";
+import { credentialFactsOn, noAnswer, reachableAt } from "./probes.ts";
 import type { SimulatedSteps, StepScope } from "./step-scope.ts";
 
 function backUpHost(scope: StepScope, host: string, kind: BackupKind, set = scope.context.session.set): BackupRecord {
@@ -97,15 +100,19 @@ export const fileSteps: SimulatedSteps<
   "prove-cluster": ({ cluster }): ClusterProof => ({
     troubles: cluster.nodes.filter((node) => !cluster.isReady(node)).map(({ name }) => `the Node ${name} is not Ready`),
   }),
-  report: ({ cluster, context }, { host, findings, notSwept, gone, destroyed, as }) =>
-    retirementRecord({
+  report: (scope, { host, findings, notSwept, gone, destroyed, as }) => {
+    const backupDirectory = scope.context.change.settings.backup.directory;
+    const machine = reachableAt(scope.cluster, hostOfChange(scope.context, host).address);
+    const seen = machine && credentialFactsOn(machine, credentialsOf(host, backupDirectory, as));
+    return retirementRecord({
       name: host,
-      at: new Date(cluster.now * 1000).toISOString(),
+      at: new Date(scope.cluster.now * 1000).toISOString(),
       findings,
       notSwept,
-      seen: gone === undefined ? { found: [], whole: true, openssl: true } : { unreachable: gone },
-      backupDirectory: context.change.settings.backup.directory,
+      seen: gone === undefined && seen ? seen : { unreachable: gone ?? noAnswer(host) },
+      backupDirectory,
       destroyed: destroyed === true,
       as,
-    }),
+    });
+  },
 };

@@ -24,6 +24,8 @@ import {
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { linesNaming } from "../../providers/openshift/host/patterns.ts";
+import type { Credential } from "../../providers/retirement-report/credential-table.ts";
+import type { CredentialFacts } from "../../providers/retirement-report/find-credentials.ts";
 import type { FileMention } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
@@ -77,6 +79,13 @@ const mentionsOn = ({ files }: Machine, retiring: readonly SearchedHost[]): File
     }),
   );
 
+/** master-config.yaml stands for all credentials. */
+export function credentialFactsOn({ files }: Machine, table: readonly Credential[]): CredentialFacts {
+  const path = masterPaths.masterConfig;
+  const of = path in files ? table.find((credential) => credential.files?.includes(path)) : undefined;
+  return { found: of === undefined ? [] : [{ path, of, handling: "destroy" }], whole: true, openssl: true };
+}
+
 const hostProbes = (cluster: Cluster): HostProbes => ({
   master: (host) => onHost(cluster, host, (machine) => masterFactsOf(cluster, machine)),
   node: (host) => onHost(cluster, host, (machine) => nodeFactsOf(cluster, machine)),
@@ -104,6 +113,8 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     ),
   hostLeftovers: (host, retiring) =>
     onHost(cluster, host, (machine) => ({ named: mentionsOn(machine, retiring), unread: [], cut: "" })),
+  machine: (host) => onHost(cluster, host, ({ id }) => ({ machineId: id })),
+  credentials: (host, table) => onHost(cluster, host, (machine) => credentialFactsOn(machine, table)),
   hostsFile: (host) =>
     onHost(cluster, host, (machine) => {
       const file = fileFacts(hostsFilePath, textOf(machine, hostsFilePath));

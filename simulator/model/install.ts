@@ -92,7 +92,8 @@ export function installCluster(shape: ClusterShape = {}): Cluster {
 
 function writeHostsFiles(cluster: Cluster): void {
   const lines = cluster.machines.map(({ name, address }) => `${address} ${name} ${texts.shortName(name)}\n`);
-  for (const machine of cluster.machines) cluster.write(machine, hostsFilePath, `127.0.0.1 localhost\n${lines.join("")}`);
+  for (const machine of cluster.machines)
+    cluster.write(machine, hostsFilePath, `127.0.0.1 localhost\n${lines.join("")}`);
 }
 
 export function listInInventory({ inventory }: Cluster, group: string, line: string): void {

@@ -49,10 +49,14 @@ export interface StoryResult {
 }
 
 const startingStack = (shape: Story["shape"]): Promise<Stack> =>
-  adoptedStack({ ...storyShapes[shape], nodes: 2 }, {
-    retireNodes: true, acknowledge: [...smallClusterRisks],
-    ...("hostsFiles" in storyShapes[shape] && { etcHosts: "clean" }),
-  });
+  adoptedStack(
+    { ...storyShapes[shape], nodes: 2 },
+    {
+      retireNodes: true,
+      acknowledge: [...smallClusterRisks],
+      ...("hostsFiles" in storyShapes[shape] && { etcHosts: "clean" }),
+    },
+  );
 
 function describeRun({ refusal, error, plan, stoppedAt }: Run, { stop, targets }: UpOptions): string {
   const command = targets === undefined ? "up" : `up --target ${targets.join()}`;

@@ -37,7 +37,15 @@ it("a deletion keeps every other byte", () =>
   assert.equal(without("# é\r\n10.0.0.1 a\r\n10.0.0.1 a b\n\n10.0.0.3 a", "a"), "# é\r\n10.0.0.1 a b\n\n"));
 
 describe("restoring", () => {
-  const line = fc.constantFrom("10.0.0.1 a", "fd00::1\ta # x", "10.0.0.2 b", "10.0.0.3 c", "10.0.0.1 a c", "", "# note");
+  const line = fc.constantFrom(
+    "10.0.0.1 a",
+    "fd00::1\ta # x",
+    "10.0.0.2 b",
+    "10.0.0.3 c",
+    "10.0.0.1 a c",
+    "",
+    "# note",
+  );
   const file = fc
     .tuple(fc.array(line, { maxLength: 12 }), fc.constantFrom("\n", "\r\n"), fc.boolean())
     .map(([lines, end, isEnded]) => lines.join(end) + (isEnded ? end : ""));
@@ -57,12 +65,19 @@ describe("restoring", () => {
 
   it("puts the line behind its former neighbour in a file that was edited since", () =>
     assert.equal(
-      withRestoredEntries("# new\n10.0.0.9 x\n10.0.0.2 b\n10.0.0.3 c", ["10.0.0.2 b\n10.0.0.8 y\n10.0.0.1 a\n10.0.0.3 c\n"], isOf("a")),
+      withRestoredEntries(
+        "# new\n10.0.0.9 x\n10.0.0.2 b\n10.0.0.3 c",
+        ["10.0.0.2 b\n10.0.0.8 y\n10.0.0.1 a\n10.0.0.3 c\n"],
+        isOf("a"),
+      ),
       "# new\n10.0.0.9 x\n10.0.0.2 b\n10.0.0.1 a\n10.0.0.3 c",
     ));
 
   it("ends a last line before it appends another", () =>
-    assert.equal(withRestoredEntries("10.0.0.2 b", ["10.0.0.2 b\n10.0.0.1 a\n"], isOf("a")), "10.0.0.2 b\n10.0.0.1 a\n"));
+    assert.equal(
+      withRestoredEntries("10.0.0.2 b", ["10.0.0.2 b\n10.0.0.1 a\n"], isOf("a")),
+      "10.0.0.2 b\n10.0.0.1 a\n",
+    ));
 
   it("adds nothing if somebody has added an entry for that name", () => {
     for (const text of ["10.0.0.1   a\n", "10.0.0.7 A\n"])

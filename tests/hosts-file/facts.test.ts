@@ -21,7 +21,9 @@ function readTree(files: Readonly<Record<string, string>>, linkTo?: string): Hos
     writeFileSync(join(root, path), content);
   }
   if (linkTo !== undefined) symlinkSync(linkTo, join(root, "etc/hosts"));
-  const facts = parseHostsFileFacts(execFileSync("sh", ["-c", hostsFileScript(root)], { encoding: "utf8", maxBuffer: 2 ** 24 }));
+  const facts = parseHostsFileFacts(
+    execFileSync("sh", ["-c", hostsFileScript(root)], { encoding: "utf8", maxBuffer: 2 ** 24 }),
+  );
   assert.ok(isReachable(facts));
   return facts;
 }

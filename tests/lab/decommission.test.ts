@@ -24,6 +24,7 @@ import type { RetirementRecord } from "../../providers/retirement-report/record.
 import { endpointScript } from "../../providers/service-endpoints/apply.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
+import { assertNothingIsLeft, assertPastedCommandsFinish } from "./follow-up.ts";
 import { assertReturnBesideDegradedMaster, diagnosisOf } from "./health.ts";
 import { assertLabIsClosed } from "./isolation.ts";
 import { nextYearTests } from "./next-year.ts";
@@ -326,7 +327,7 @@ test("a preview of two masters fewer names every host's changes and leaves every
   );
   assert.match(
     seen.output,
-    /note: master-3\.example\.com is named in a place that is left to you: \/etc\/hosts:\d+ on master-0\.example\.com, /,
+    /note: master-3\.example\.com, master-4\.example\.com are named in a place that is left to you: \/etc\/hosts:\d+, \d+ on master-0\.example\.com, /,
   );
   for (const host of threeStaying)
     assert.match(seen.output, new RegExp(`${host}\\.example\\.com: /etc/etcd/etcd\\.conf: take master-3`));
@@ -508,8 +509,7 @@ test("… and showed each step once, then what was done and what is left to a pe
   for (const part of [
     // with --all the earlier run took the backups
     ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
-    / left to you +\/etc\/hosts:\d/,
-    / destroy \d+ credentials on the retired hosts? that still open the cluster: `pulumi stack output report --json` has the commands$/,
+    / follow-up +destroy \d+ credentials; edit \/etc\/hosts on 6 hosts details: `npm run report`$/,
   ])
     assert.match(all, part);
 });
@@ -885,6 +885,12 @@ test("a retired master is refused until it has the new front-proxy CA, and comes
 
 test("a retirement that stopped at the drain cannot be swapped for another, and is reversed by its line", () =>
   assertHalfRetirementIsReversed("master-3", stack));
+
+test("the commands of the report finish a retirement when they are pasted", () =>
+  assertPastedCommandsFinish("master-4", stack));
+
+test("with both options only the disk is left to wipe, and a return restores /etc/hosts byte for byte", () =>
+  assertNothingIsLeft("master-3", stack));
 
 test("destroy harms nothing", async () => {
   const prints = await Promise.all(everyone.map(fingerprintOf));

@@ -87,7 +87,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
     await typed("npx openshift-masters record --html --output done.html");
     assert.ok(readFileSync(join(where, "done.html"), "utf8").includes(plan));
     assert.match(await typed("npx openshift-masters stack output --json"), /"retired"/);
-    assert.match(await typed("npx openshift-masters stack output report --json"), /admin\.kubeconfig/);
+    assert.match(await failed("npx openshift-masters report"), /shred -u -- .*admin\.kubeconfig/);
   });
 
   await story.test("I want it back", async () => {

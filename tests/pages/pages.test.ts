@@ -199,10 +199,12 @@ it("the end of a run", () => {
   );
 });
 
-it("the end of a run: nothing that is left to a person is cut off", () => {
-  const named = "/etc/hosts:7 on master-0.example.com, master-1.example.com: delete the line, or the name on it";
-  const record = { at: "", reachable: false, notMended: [], notSwept: [], destroy: [] };
-  const credential = { path: "/root/.kube/config", what: "", rotation: "All of it" } as const;
+it("the end of a run: the follow-up has at most three lines, and points to the report", () => {
+  const record = { at: "", reachable: true, stillNamed: [], notMended: [], notSwept: ["node-0"], destroy: [] };
+  const credential = { path: "/root/.kube/config", what: "", rotation: "OpenShift's CA" } as const;
+  const findings = ["/etc/hosts", "/etc/resolv.conf", "/etc/fstab"].flatMap((what) =>
+    ["master-0", "master-1"].map((on) => ({ leaving: m3, on, what, lines: [7], outcome: { left: "delete it" } })),
+  );
   const page = endPage({
     retired: ["master-3.example.com"],
     adopted: [],
@@ -211,7 +213,7 @@ it("the end of a run: nothing that is left to a person is cut off", () => {
     standing: "3 of 3 masters ready, etcd 3 of 3 healthy",
     troubles: [],
     backups: `/srv/${"long/".repeat(12)}backups`,
-    reports: [{ ...record, stillNamed: [named, named, named, named], credentials: [credential, credential] }],
+    reports: [{ findings, record: { ...record, credentials: [credential, credential] } }],
     leftBehind: {},
     never: neverAgain({ world: unreachable(healthyWorld(4), m3), change: changeWithout(4, [3], [`host-gone:${m3}`]) }),
   });
@@ -224,15 +226,8 @@ it("the end of a run: nothing that is left to a person is cut off", () => {
                     (docs/retired-host.md)
     backups
       /srv/long/long/long/long/long/long/long/long/long/long/long/long/backups
-    left to you   /etc/hosts:7 on master-0.example.com,
-                    master-1.example.com: delete the line, or the name on
-                    it
-                  /etc/hosts:7 on master-0.example.com,
-                    master-1.example.com: delete the line, or the name on
-                    it
-                  and 2 more: \`pulumi stack output report --json\`
-                  destroy 2 credentials on the retired host that still
-                    open the cluster: \`pulumi stack output report --json\`
-                    has the commands`,
+    follow-up     destroy 2 credentials; edit /etc/hosts on 2 hosts and 2
+                    more; search the places that were skipped
+                  details: \`npm run report\``,
   );
 });

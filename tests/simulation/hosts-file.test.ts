@@ -21,7 +21,9 @@ const hostsOn = ({ cluster }: Stack, name: string): string => textOf(cluster.mac
 const allFiles = (stack: Stack): string[] => stack.cluster.machines.map(({ name }) => hostsOn(stack, name));
 /** The other machines that have the entry of a host. */
 const listing = (stack: Stack, retired = m3): string[] =>
-  stack.cluster.machines.flatMap(({ name }) => (name !== retired && hostsOn(stack, name).includes(retired) ? name : []));
+  stack.cluster.machines.flatMap(({ name }) =>
+    name !== retired && hostsOn(stack, name).includes(retired) ? name : [],
+  );
 const hostsEdits = ({ actions }: Run): string[] => actions.filter((action) => action.endsWith(" hosts"));
 const append = (stack: Stack, host: string, text: string): void =>
   stack.cluster.edit(stack.cluster.machine(host), hostsFilePath, (before) => before + text);

@@ -1,0 +1,104 @@
+/** What is left to do for the retired hosts, for people: on a terminal, and as a page of one file. */
+import type { FollowUpAction } from "../../providers/follow-up/action.ts";
+import type { FollowUpReport, ReportedHost } from "../../providers/follow-up/report.ts";
+import {
+  countedNoun,
+  dashedItems,
+  minuteInUtc,
+  pageColumns,
+  shortNames,
+  wrapText,
+} from "../../providers/pages/layout.ts";
+import { ownCommand } from "../../providers/text/own-command.ts";
+import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
+
+const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {
+  checked: "checked",
+  off: "does not answer",
+  unchecked: "could not be checked",
+  unfinished: "its retirement is not finished",
+  rejoined: "is in the cluster again",
+  replaced: "another machine now, so nothing else was run there",
+  succeeded: "not checked",
+};
+
+/** The reason why a host is unchecked is among the actions. */
+const statusOf = ({ state, reason }: ReportedHost): string =>
+  reason === undefined || state === "unchecked" ? stateInWords[state] : `${stateInWords[state]}: ${reason}`;
+
+function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string {
+  if (hosts.length === 0) return `This stack has no retired host${forgotten ? " that can be checked" : ""}.`;
+  if (actions.length === 0) return "Nothing is left to do.";
+  return done
+    ? "Nothing is left but wiping the disk."
+    : `${countedNoun(actions.length, "action is", "actions are")} left.`;
+}
+
+const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
+  forgotten === undefined
+    ? []
+    : [
+        `The stack no longer tracks ${firstOfList(forgotten, 10)}. \`${ownCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
+      ];
+
+/** The retired hosts that an action is about, and the hosts on which it is done. */
+function scopeOf({ retired, on }: FollowUpAction, { hosts, actions }: FollowUpReport): string[] {
+  const among = [...new Set([...hosts.map(({ name }) => name), ...actions.flatMap((action) => action.on)])];
+  const isOwnHost = on.length > 0 && on.every((name) => retired.includes(name));
+  return [
+    ...(retired.length === 0 || isOwnHost ? [] : [`For: ${shortNames(retired, among).join(", ")}`]),
+    ...(on.length === 0 ? [] : [`On: ${shortNames(on, among).join(", ")}`]),
+  ];
+}
+
+const indented = (text: string, first: string, rest: string): string[] =>
+  wrapText(text, pageColumns - rest.length).map((line, at) => `${at === 0 ? first : rest}${line}`);
+
+export function reportText(report: FollowUpReport): string {
+  const hosts = report.hosts.flatMap((host) =>
+    indented(`${host.name} (${host.address}): ${statusOf(host)}`, "  ", "    "),
+  );
+  const actions = report.actions.flatMap((action, at) => [
+    "",
+    ...indented(action.title, `${at + 1}. `, "   "),
+    ...scopeOf(action, report).flatMap((line) => indented(line, "   ", "       ")),
+    ...dashedItems(action.details, 3),
+    // commands are never wrapped, so that they can be pasted
+    ...(action.commands.length === 0 ? [] : ["", ...action.commands.map((command) => `     ${command}`)]),
+  ]);
+  const lines = [
+    headlineOf(report),
+    ...(hosts.length === 0 ? [] : ["", ...hosts]),
+    ...actions,
+    ...forgottenNotes(report).flatMap((note) => ["", ...indented(note, "", "")]),
+  ];
+  return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
+}
+
+export function reportHtml(report: FollowUpReport): string {
+  const rows = report.hosts.map(
+    (host) =>
+      html`<tr>
+        <th scope="row">${host.name}</th>
+        <td>${host.address}</td>
+        <td>${statusOf(host)}</td>
+      </tr> `,
+  );
+  const actions = report.actions.map((action, at) => {
+    const items = [...scopeOf(action, report), ...action.details].map((item) => html`<li>${item}</li>`);
+    return html`<h2>${at + 1}. ${action.title}</h2>
+      <ul>
+        ${items}
+      </ul>
+      ${action.commands.length === 0 ? emptyMarkup : html`<pre>${action.commands.join("\n")}</pre>`}`;
+  });
+  const title = "Follow-up for the retired hosts";
+  return htmlPage(
+    title,
+    html`<h1>${title}</h1>
+      <p>${headlineOf(report)}<br />Checked at <time datetime="${report.made}">${minuteInUtc(report.made)}</time></p>
+      ${rows.length === 0 ? emptyMarkup : htmlTable(["Host", "Address", "Status"], rows)} ${actions}
+      ${forgottenNotes(report).map((note) => html`<p>${note}</p>`)}`,
+  );
+}

@@ -1,0 +1,111 @@
+/** `report`: what is left to do for the retired hosts. It checks the hosts again, and changes nothing. */
+import { parseArgs } from "node:util";
+import { z } from "zod";
+import { removalPlansFor } from "../providers/chain.ts";
+import { retiringOperations } from "../providers/follow-up/former-hosts.ts";
+import { type StoredRetirements, collectFollowUp } from "../providers/follow-up/look.ts";
+import { type FollowUpReport, followUpReport } from "../providers/follow-up/report.ts";
+import { unhideProperties } from "../providers/lifecycle/provider.ts";
+import { storedLedger } from "../providers/lifecycle/resource-ledger.ts";
+import { Session } from "../providers/lifecycle/session.ts";
+import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
+import { preflight } from "../providers/preflight/resource.ts";
+import { retirementReport } from "../providers/retirement-report/resource.ts";
+import { declaredHosts } from "../providers/settings.ts";
+import { escapeControls, firstOfList } from "../providers/text/quote.ts";
+import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { askPulumi } from "../tools/engine.ts";
+import { withProgress } from "../tools/say.ts";
+import {
+  type DocumentForm,
+  chosenForm,
+  documentIn,
+  formOptions,
+  pathOption,
+  printOrWrite,
+  requireWritable,
+  stackOptions,
+  stackOptionsOf,
+  withUsage,
+} from "./command-line.ts";
+import { reportHtml, reportText } from "./documents/report-page.ts";
+import { type StackOptions, openStack } from "./stack-settings.ts";
+
+interface ReportOptions extends StackOptions {
+  /** Empty for all retired hosts. */
+  readonly hosts: readonly string[];
+  readonly form: DocumentForm;
+  readonly output: string | undefined;
+}
+
+export const reportOptions = (words: readonly string[]): ReportOptions =>
+  withUsage("report", () => {
+    const options = { ...formOptions, ...stackOptions };
+    const { values, positionals } = parseArgs({ args: [...words], options, allowPositionals: true });
+    return {
+      hosts: positionals,
+      form: chosenForm(values),
+      output: pathOption(values.output),
+      ...stackOptionsOf(values),
+    };
+  });
+
+export async function reportCommand(words: readonly string[]): Promise<number> {
+  const options = reportOptions(words);
+  requireWritable(options.output);
+  const settings = await openStack(options);
+  const stored = retirementsInState(await exportState(process.env["PULUMI_STACK"] ?? ""));
+  const session = new Session(settings, sshDriver);
+  const check = () => checkRetiredHosts(session, stored, options.hosts).finally(() => session.close());
+  const report = await (options.quiet ? check() : withProgress("checking the retired hosts", check));
+  printOrWrite(documentIn(options.form, report, { text: reportText, html: reportHtml }), options.output);
+  return report.done ? 0 : 1;
+}
+
+async function exportState(stack: string): Promise<string> {
+  // without a name, pulumi would export the selected stack
+  if (stack === "") throw new Refusal("usage", "the retired hosts are listed in the stack's state: add --stack");
+  return askPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
+    throw new Refusal("usage", `could not read the state of the stack ${stack}: ${messageOf(error)}`);
+  });
+}
+
+const properties = z.record(z.string(), z.unknown()).default({});
+const stateSchema = z.object({
+  deployment: z.object({
+    resources: z.array(z.object({ type: z.string(), inputs: properties, outputs: properties })).nullish(),
+  }),
+});
+
+/** @param text the output of `pulumi stack export` */
+export function retirementsInState(text: string): StoredRetirements {
+  const resources = stateSchema.parse(JSON.parse(text)).deployment.resources ?? [];
+  const find = ({ type }: { readonly type: string }) =>
+    resources.find((resource) => resource.type === `pulumi-nodejs:dynamic/openshift:${type}`);
+  return {
+    ledger: storedLedger(preflight, unhideProperties(find(preflight)?.inputs ?? {})),
+    reports: (find(retirementReport)?.outputs["report"] ?? {}) as StoredRetirements["reports"],
+  };
+}
+
+/** @param wanted names, with or without their domain; empty for all retired hosts */
+export async function checkRetiredHosts(
+  session: Session,
+  stored: StoredRetirements,
+  wanted: readonly string[],
+): Promise<FollowUpReport> {
+  const retired = Object.keys(retiringOperations(stored.ledger));
+  const isMeant = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
+  const unknown = wanted.find((word) => !retired.some((name) => isMeant(word, name)));
+  if (unknown !== undefined) {
+    const known = retired.length === 0 ? "It has none." : `It has ${firstOfList(retired, 10)}.`;
+    throw new Refusal("usage", `${escapeControls(unknown)} is not a retired host of this stack. ${known}`);
+  }
+  const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => isMeant(word, name)));
+  const facts = await collectFollowUp(session, stored, names, removalPlansFor(session.settings));
+  // the ledger drops a retired node when `retireNodes` is turned off
+  const declared = declaredHosts(session.settings);
+  const forgotten = Object.keys(stored.reports).filter((name) => !retired.includes(name) && !(name in declared));
+  const report = followUpReport(facts, session.settings, new Date(session.driver.clock.now()));
+  return wanted.length > 0 || forgotten.length === 0 ? report : { ...report, forgotten };
+}

@@ -1,0 +1,77 @@
+/** A retirement with `etcHosts: clean` and `credentials: destroy`, the report on it, and the master's return. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { qualifiedName } from "../../lab/cluster.ts";
+import type { FollowUpReport } from "../../providers/follow-up/report.ts";
+import { shortName } from "../../simulator/model/texts.ts";
+import { oneLineOf } from "../simulation/support.ts";
+import { bringBack } from "./returns.ts";
+import { type TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
+
+async function reportOf(stack: TestStack, ...hosts: readonly string[]): Promise<FollowUpReport> {
+  const { code, output } = await stack.own("report", ...hosts, "--json", "--quiet", "--stack", stack.name);
+  const report = JSON.parse(output.slice(output.indexOf("{"))) as FollowUpReport;
+  assert.equal(code, report.done ? 0 : 1, output);
+  return report;
+}
+
+/** The bytes, owner and mode of /etc/hosts on each host. */
+const hostsFilesOn = (hosts: readonly string[]): Promise<string[]> =>
+  Promise.all(
+    hosts.map(async (host) => (await runScriptOn(host, "stat -c '%U %a' /etc/hosts; cat -A /etc/hosts")).output),
+  );
+
+/** Pastes every command of the report, for a host that was retired without either option. */
+export async function assertPastedCommandsFinish(host: string, stack: TestStack): Promise<void> {
+  const { actions } = await reportOf(stack, host);
+  assert.deepEqual(
+    actions.map(({ kind }) => kind),
+    ["remove-references", "destroy-credentials", "wipe-disk"],
+    JSON.stringify(actions),
+  );
+  for (const { on, commands } of actions.filter((action) => action.commands.length > 0))
+    for (const name of on) assertSucceeded(await runScriptOn(shortName(name), `set -e\n${commands.join("\n")}`));
+  const after = await reportOf(stack, host);
+  assert.ok(after.done, JSON.stringify(after.actions));
+
+  const { output: id } = await runScriptOn(host, "cat /etc/machine-id");
+  assertSucceeded(
+    await runScriptOn(host, `printf '%032d\\n' 1 >/run/other-id; mount --bind /run/other-id /etc/machine-id`),
+  );
+  const [replaced] = (await reportOf(stack, host)).hosts;
+  assertSucceeded(await runScriptOn(host, "umount /etc/machine-id"));
+  assert.equal(replaced?.state, "replaced");
+  assert.ok(replaced.reason?.endsWith(`was ${id.trim()}`), replaced.reason);
+}
+
+export async function assertNothingIsLeft(host: string, stack: TestStack): Promise<void> {
+  const masters = ((await stack.outputs())["masters"] as string[]).map(shortName);
+  const others = [...masters.filter((name) => name !== host), "lb-0", "lb-1", "node-0"];
+  // as people save it: a comment in Latin-1, a carriage return, and no newline at the end
+  const lastLines = String.raw`printf '# caf\351\r\n10.9.9.9\tprinter' >>/etc/hosts; chmod 664 /etc/hosts`;
+  assertSucceeded(await runScriptOn("node-0", lastLines));
+  stack.edit((text) => `${text}  openshift-masters:etcHosts: clean\n`);
+  assertSucceeded(await stack.upInBrief());
+  const before = await hostsFilesOn(others);
+
+  if (!readFileSync(stack.config, "utf8").includes("credentials: destroy"))
+    stack.edit((text) => `${text}  openshift-masters:credentials: destroy\n`);
+  const retired = await stack.drop(host).upInBrief();
+  assertSucceeded(retired);
+  assert.match(oneLineOf(retired.output), /follow-up nothing but wiping the disk/);
+  const entry = new RegExp(`^.* ${qualifiedName(host)} .*\\n`, "m");
+  assert.ok(before.every((text) => entry.test(text)));
+  assert.deepEqual(
+    await hostsFilesOn(others),
+    before.map((text) => text.replace(entry, "")),
+  );
+  const { actions, hosts } = await reportOf(stack, host);
+  assert.deepEqual(
+    [hosts[0]?.state, actions.map(({ kind }) => kind)],
+    ["checked", ["wipe-disk"]],
+    JSON.stringify(actions),
+  );
+
+  await bringBack(host, stack);
+  assert.deepEqual(await hostsFilesOn(others), before);
+}

@@ -1,0 +1,229 @@
+/** The `report` command after simulated retirements. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { reportHtml, reportText } from "../../commands/documents/report-page.ts";
+import type { FollowUpReport } from "../../providers/follow-up/report.ts";
+import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
+import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import type { StackConfig } from "../../simulator/config.ts";
+import { killAt } from "../../simulator/interruption.ts";
+import { addNode, reinstall, setPower, site } from "../../simulator/model/install.ts";
+import { nodeUnit, textOf } from "../../simulator/model/machine.ts";
+import { nfsVolume } from "../../simulator/model/workloads.ts";
+import { adoptedStack } from "../../simulator/prepared-stacks.ts";
+import { asFirstRelease, asFormat2 } from "../../simulator/released-state.ts";
+import type { Stack, UpOptions } from "../../simulator/stack.ts";
+
+const [m0, m3] = [site.master(0).name, site.master(3).name];
+const nodes = [0, 1, 2].map((n) => site.node(n).name);
+const bothOptions = { etcHosts: "clean", credentials: "destroy" } as const;
+
+const newStack = (more: Partial<StackConfig> = {}): Promise<Stack> =>
+  adoptedStack({ hostsFiles: true, nodes: 4 }, { retireNodes: true, ...more });
+
+async function afterRetirement(more: Partial<StackConfig> = {}): Promise<Stack> {
+  const stack = await newStack(more);
+  await stack.deleteLine(m3).mustUp();
+  return stack;
+}
+
+const kindsIn = ({ actions }: FollowUpReport): string[] => actions.map(({ kind }) => kind);
+const followUpLines = (summary: string): string[] => /^ +follow-up[^]*/m.exec(summary)?.[0].split("\n") ?? [];
+
+/** Fails the test if anything but the machine's id is read at the address. */
+const forbidding =
+  (address: string): UpOptions["probes"] =>
+  (probes) =>
+    Object.fromEntries(
+      Object.entries(probes).map(([name, probe]: [string, (...all: unknown[]) => unknown]) => [
+        name,
+        (...all: unknown[]) => {
+          const isThere = all.some((each) => (each as { address?: string } | undefined)?.address === address);
+          assert.ok(name === "machine" || !isThere, `${name} was run there`);
+          return probe(...all);
+        },
+      ]),
+    );
+
+it("with both options, the summary and the report agree that only the disk is left", async () => {
+  const stack = await newStack(bothOptions);
+  const { summary } = await stack.deleteLine(m3).mustUp();
+  assert.match(summary, /follow-up +nothing but wiping the disk/);
+  const report = await stack.report();
+  assert.deepEqual([report.done, kindsIn(report)], [true, ["wipe-disk"]]);
+  assert.match(reportText(report), /^Nothing is left but wiping the disk\./);
+});
+
+it("a stack without a retired host has nothing left", async () => {
+  const stack = await newStack();
+  assert.equal(reportText(await stack.report()), "This stack has no retired host.\n");
+  await assert.rejects(stack.report([m0]), /master-0.example.com is not a retired host of this stack. It has none/);
+});
+
+it("an action disappears once it is done", async () => {
+  const stack = await afterRetirement();
+  const report = await stack.report(["master-3"]);
+  assert.deepEqual([report.done, kindsIn(report)], [false, ["remove-references", "destroy-credentials", "wipe-disk"]]);
+  assert.equal(report.actions[0]?.on.length, 9);
+  assert.deepEqual(report.actions[1]?.commands, [`shred -u -- ${masterPaths.masterConfig}`]);
+  Reflect.deleteProperty(stack.cluster.machine(m3).files, masterPaths.masterConfig);
+  assert.deepEqual(kindsIn(await stack.report()), ["remove-references", "wipe-disk"]);
+  await stack.configure({ etcHosts: "clean" }).mustUp();
+  assert.equal((await stack.report()).done, true);
+});
+
+it("three nodes share their actions, and three lines of the summary", async () => {
+  const stack = await newStack();
+  for (const name of nodes) stack.deleteLine(name);
+  const { summary, notes } = await stack.mustUp();
+  assert.ok(followUpLines(summary).length <= 3);
+  assert.match(summary, /edit \/etc\/hosts on 6 hosts\n +details: `npm run report`/);
+  assert.equal(notes.filter((note) => note.includes("left to you: /etc/hosts")).length, 1);
+  const { actions } = await stack.report();
+  assert.deepEqual(
+    actions.map(({ kind, retired, on }) => [kind, retired, on.length]),
+    [
+      ["remove-references", nodes, 7],
+      ["wipe-disk", nodes, 3],
+    ],
+  );
+});
+
+it("the command for /etc/hosts deletes the entries and keeps a copy that a return finds", async (t) => {
+  const stack = await afterRetirement();
+  const [command = ""] = (await stack.report()).actions[0]?.commands ?? [];
+  const folder = mkdtempSync(join(tmpdir(), "report-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const before = `${textOf(stack.cluster.machine(m0), hostsFilePath)}192.168.55.21 ${m3} master-3 api\n`;
+  writeFileSync(join(folder, "hosts"), before);
+  execFileSync("sh", ["-c", command.replace(/ \/etc\/hosts$/, " hosts")], { cwd: folder });
+  assert.equal(readFileSync(join(folder, "hosts"), "utf8"), before.replace(`192.168.55.21 ${m3} master-3\n`, ""));
+  assert.match(readdirSync(folder).join(), /hosts\.before-\d+/);
+});
+
+describe("nothing further is run at the address", () => {
+  const { address } = site.master(3);
+
+  it("of another machine", async () => {
+    const stack = await afterRetirement({ etcHosts: "clean" });
+    reinstall(stack.cluster, site.master(3));
+    const report = await stack.report([], forbidding(address));
+    assert.deepEqual([report.done, report.hosts[0]?.state, report.actions[0]?.on], [true, "replaced", []]);
+  });
+
+  it("with another host key", async () => {
+    const stack = await afterRetirement({ etcHosts: "clean" });
+    const machine = () => Promise.resolve({ hasOtherHostKey: true } as const);
+    const { hosts } = await stack.report([], (probes) => ({ ...forbidding(address)?.(probes), machine }));
+    assert.equal(hosts[0]?.reason, "its host key has changed");
+  });
+
+  it("that a new Node has", async () => {
+    const stack = await afterRetirement();
+    addNode(stack.cluster, { name: "new.example.com", address });
+    const report = await stack.report([], forbidding(address));
+    assert.deepEqual([report.hosts[0]?.state, report.actions], ["succeeded", []]);
+  });
+});
+
+describe("no command destroys anything", () => {
+  const assertNoShred = (report: FollowUpReport): void => {
+    assert.equal(report.done, false);
+    assert.doesNotMatch(JSON.stringify(report), /shred/);
+  };
+
+  it("while the retirement is unfinished", async () => {
+    for (const at of ["remove-member", "record-end"] as const) {
+      const stack = await newStack();
+      await stack.deleteLine(m3).mustUp({ stop: killAt(at) });
+      const report = await stack.report();
+      assert.deepEqual(kindsIn(report), ["finish-retirement"]);
+      assertNoShred(report);
+    }
+  });
+
+  it("on a host that has registered its Node again", async () => {
+    const stack = await afterRetirement();
+    stack.cluster.startService(stack.cluster.machine(m3), nodeUnit);
+    stack.cluster.settle();
+    const report = await stack.report();
+    assert.equal(report.hosts[0]?.state, "rejoined");
+    assertNoShred(report);
+  });
+
+  it("while the cluster cannot be queried", async () => {
+    const stack = await afterRetirement();
+    assertNoShred(await stack.report([], () => ({ cluster: () => Promise.resolve({ unreachable: "refused" }) })));
+  });
+});
+
+describe("a host that does not answer", () => {
+  it("is not done until it is acknowledged as gone", async () => {
+    const stack = await afterRetirement({ etcHosts: "clean" });
+    setPower(stack.cluster, stack.cluster.machine(m3), false);
+    assert.deepEqual(kindsIn(await stack.report()), ["check-again"]);
+    const report = await stack.acknowledge(`host-gone:${m3}`).report();
+    assert.equal(report.done, true);
+    assert.match(reportText(report), /rotate its\s+credentials/);
+  });
+
+  it("is done if its credentials were destroyed", async () => {
+    const stack = await afterRetirement(bothOptions);
+    setPower(stack.cluster, stack.cluster.machine(m3), false);
+    assert.equal((await stack.report()).done, true);
+  });
+
+  it("and is declared leaves the search incomplete", async () => {
+    const stack = await afterRetirement(bothOptions);
+    stack.cluster.machine(site.node(0).name).ssh = false;
+    assert.deepEqual(kindsIn(await stack.report()), ["check-again", "wipe-disk"]);
+  });
+});
+
+it("a pending restart comes first, and the entries wait for it", async () => {
+  const report = await (await afterRetirement({ ...bothOptions, restart: "later" })).report();
+  assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
+  assert.match(report.actions[1]?.title ?? "", /later: an API restart is pending/);
+  assert.deepEqual(report.actions[1]?.commands, []);
+});
+
+it("a volume on the host has to be moved first", async () => {
+  const stack = await afterRetirement(bothOptions);
+  stack.cluster.volumes.push(nfsVolume("registry", m3));
+  assert.deepEqual(kindsIn(await stack.report()), ["move-data", "wipe-disk"]);
+});
+
+it("a master that only left etcd is not wiped, and a master that is back is not listed", async () => {
+  const stack = await afterRetirement(bothOptions);
+  await stack.putLine(m3).mustUp();
+  assert.deepEqual((await stack.report()).hosts, []);
+  await stack.putLine(m3, { etcd: false }).mustUp();
+  const report = await stack.report();
+  assert.deepEqual([report.hosts[0]?.retiredAs, report.actions], ["staying master", []]);
+});
+
+it("a retired node that the stack has forgotten is still mentioned", async () => {
+  const stack = await newStack();
+  await stack.deleteLine(site.node(0).name).mustUp();
+  await stack.configure({ retireNodes: false }).mustUp();
+  assert.match(reportText(await stack.report()), /The stack no longer tracks node-0.example.com/);
+});
+
+it("reads the states of earlier releases", async () => {
+  for (const asReleased of [asFirstRelease, asFormat2]) {
+    const stack = await afterRetirement();
+    stack.state = asReleased(stack.state);
+    assert.deepEqual(kindsIn(await stack.report()), ["remove-references", "destroy-credentials", "wipe-disk"]);
+  }
+});
+
+it("the pages escape what a host says", async () => {
+  const stack = await afterRetirement();
+  const report = await stack.report([], () => ({ machine: () => Promise.resolve({ unreachable: "<b>\u001b[2J" }) }));
+  assert.match(reportText(report), /<b>\\x1b\[2J/);
+  assert.match(reportHtml(report), /&lt;b&gt;\\x1b\[2J/);
+});

@@ -1,6 +1,6 @@
 /** What is left to do on a retired host itself. */
 import { groupBy } from "../collections.ts";
-import { shredCommands } from "../retirement-report/destroy-script.ts";
+import { shredCommands, wipeCommands } from "../retirement-report/destroy-script.ts";
 import type { CredentialFacts, FoundCredential } from "../retirement-report/find-credentials.ts";
 import { ownCommand } from "../text/own-command.ts";
 import { firstOfList } from "../text/quote.ts";
@@ -79,7 +79,7 @@ function wipeActions({ name, as, removal, state, keepsRole, data }: FormerHost):
   const where = { retired: [name], on: [name] };
   const kept = state.is === "checked" ? state.credentials.found.filter(({ handling }) => handling === "wipe") : [];
   if (keepsRole) {
-    const commands = shredCommands(kept.map((credential) => ({ ...credential, handling: "destroy" })));
+    const commands = wipeCommands(kept);
     const title = "Destroy the backups and etcd's data when you no longer need them";
     const details = [`${name} still has another role, so do not wipe its disk.`];
     return kept.length === 0 ? [] : [newAction("wipe-disk", title, { ...where, details, commands })];

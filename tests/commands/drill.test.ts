@@ -106,6 +106,7 @@ test("the doctor tells the last drill that passed, and a failure since", () => {
   assert.match(doctor({ damaged: "_drills.json was damaged" }), /last booted: - unknown: _drills\.json was damaged/);
   const notTried = drillSummaryOf({ ...common, set: "", result: "not tried", cause: "no set" });
   assert.match(doctor({ notTried }), /last booted: - NOT TRIED 2026-01-04 03:00 UTC, 2 days ago: no set - never here/);
+  assert.doesNotMatch(doctor({ failed: drillSummaryOf(failed) }), /never here/);
   assert.match(
     doctor({ passed: drillSummaryOf(passed), failed: drillSummaryOf(failed) }),
     /- FAILED .* is damaged - 2026-01-04 03:00 UTC, 2 days ago, .* ready after 21\.3 s, at revision 812, with 4 Nodes, 70 pods/,

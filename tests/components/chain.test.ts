@@ -137,8 +137,9 @@ describe("a stack with load balancers of kind: command", () => {
       ["command", ...beforePools, "f5", "lb-0.example.com", "aws", ...rest],
     ));
 
-  it("their types are those of the providers, in the same order", () => {
-    const types = made.flatMap(({ type }) => /^pulumi-nodejs:dynamic\/openshift:(\w+)$/.exec(type)?.[1] ?? []);
+  it("their types are those of the providers, in the same order", async () => {
+    const { made: all } = await declared({ "lb-0.example.com": { address: "192.168.55.5" } }, { etcHosts: "clean" });
+    const types = all.flatMap(({ type }) => /^pulumi-nodejs:dynamic\/openshift:(\w+)$/.exec(type)?.[1] ?? []);
     assert.deepEqual(
       types,
       providers.map(({ type }) => type),

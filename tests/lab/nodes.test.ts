@@ -79,7 +79,7 @@ test("a node that serves a volume is refused; then the preview says what moves a
     /1 balancers lb-0, lb-1: infra-1 out of router-http,.* 2 drain 3 pods move: infra-1, node-0, then.* 3 scale default\/router 2 → 1/,
   );
   assert.match(page, /dependents node-0\.example\.com serves the NFS volume registry-volume/);
-  assert.match(page, /room 3 pods ask for 0\.\d+ CPU, \d+ MiB; .* none stays Pending/);
+  assert.match(page, /room the 3 evicted pods fit/);
   assert.match(page, /the drain of node-1\.example\.com would be blocked: the budget shop\/shop/);
 });
 

@@ -90,11 +90,15 @@ describe("nodes whose lines are deleted", () => {
     ]);
     assert.deepEqual(workerNodes(stack.cluster), ["infra-0", "node-0", "node-2", "node-3"]);
     assert.doesNotMatch(Object.values(textsOfSite(stack.cluster)).join(), /infra-1|node-1\b/);
-    assert.match(
-      run.notes.join("\n"),
-      /2 pods ask for 1 CPU, 2 GiB; 4 hosts have .* free; memory asked for: 10 % → 16 %; none stays/,
-    );
+    assert.match(run.plan, /^ +room +the 2 evicted pods fit$/m);
     await assertNoUpdate(stack);
+  });
+
+  it("are planned with figures if their pods need most of the free capacity", async () => {
+    const large = { ...appPod("db", node1), asks: { cpu: 0.5, memory: 7 * 2 ** 30 } };
+    const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
+    const { notes } = await without(withApplications(stack, [large], []), node1).preflight();
+    assert.match(notes.join("\n"), /1 pod asks for 0.5 CPU, 7 GiB; .* free; memory asked for: .*; none stays Pending/);
   });
 
   it("are finished by the next run, whichever step the first was killed at", async () => {

@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, after, before, describe, test } from "node:test";
+import { probeMachine } from "../../../providers/follow-up/look-machine.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { deafPort } from "../../../lab/ports.ts";
@@ -97,6 +98,18 @@ describe("host keys", () => {
     const stranger = readFileSync(join(sshd.folder, "stranger.pub"), "utf8").trim();
     const error = await failure(withKnown("# first", `${place()} ${stranger}`));
     assert.match(error.message, /host key is not the one in .*known_hosts.* line 2 .*SHA256:.*may be another machine/);
+  });
+
+  test("the report tells a changed key from an unknown one, and sends no command to either host", async () => {
+    keygen(join(sshd.folder, "earlier"), "ed25519");
+    const earlier = readFileSync(join(sshd.folder, "earlier.pub"), "utf8").trim();
+    const probe = async (line: string) => {
+      const { host, connections } = connect({ knownHosts: sshd.knownHosts(line) });
+      return [Object.keys(await probeMachine(host)), connections.stats.commands];
+    };
+    assert.deepEqual(await probe(`${place()} ${earlier}`), [["hasOtherHostKey"], 0]);
+    assert.deepEqual(await probe("# nothing"), [["unreachable"], 0]);
+    assert.deepEqual(await probe(`${place()} ${sshd.hostKey("ed25519")}`), [["machineId"], 1]);
   });
 
   test("a key that another host has: the address is at fault, not the file", async () => {

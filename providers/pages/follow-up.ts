@@ -1,5 +1,5 @@
 /** What is left to do after the retirements of a run, in a few words. */
-import { groupBy, sumOf } from "../collections.ts";
+import { groupBy } from "../collections.ts";
 import { countedNoun } from "./layout.ts";
 import { firstOfList } from "../text/quote.ts";
 import type { Finding } from "../retirement-report/leftovers/finding.ts";
@@ -24,10 +24,11 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
     const hosts = new Set(some.flatMap(({ on }) => (on === "the cluster" ? [] : [on])));
     return hosts.size === 0 ? what : `${what} on ${countedNoun(hosts.size, "host")}`;
   });
-  const credentials = sumOf(records, (record) => (record.reachable ? credentialsToHandle(record).length : 0));
+  const credentials = records.flatMap((record) => (record.reachable ? credentialsToHandle(record) : []));
+  const byVerb = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
   const gone = records.filter(({ reachable }) => !reachable).length;
   const tasks = [
-    ...(credentials === 0 ? [] : [`destroy ${countedNoun(credentials, "credential")}`]),
+    ...[...byVerb].map(([verb, some]) => `${verb} ${countedNoun(some.length, "credential")}`),
     ...(gone === 0
       ? []
       : [`wipe the ${gone === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),

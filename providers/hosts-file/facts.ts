@@ -10,6 +10,8 @@ export interface HostsFileFacts {
   readonly file: FileFacts;
   /** Why the file must not be edited: `cloud-init manages it`. */
   readonly readOnly?: string;
+  /** This program runs on that host, and resolves names with that file. */
+  readonly isThisMachine?: true;
 }
 
 export interface SearchedHostsFile extends HostsFileFacts {
@@ -47,6 +49,7 @@ export const hostsFileScript = (root = ""): string =>
 real=$(readlink -f -- "$root${hostsFilePath}")
 value path "\${real#"$root"}"
 file hosts "$real"
+file machine-id "$root/etc/machine-id"
 owner() {
   if [ ! -e "$root/etc/cloud/cloud-init.disabled" ] &&
     grep -ahsE '^manage_etc_hosts *:' "$root/etc/cloud/cloud.cfg" "$root"/etc/cloud/cloud.cfg.d/*.cfg "$root/var/lib/cloud/instance/cloud-config.txt" |
@@ -78,7 +81,8 @@ export function findManagerComment(text: string): string | undefined {
   return manager && `a comment in it says that ${manager} manages it`;
 }
 
-export function parseHostsFileFacts(stdout: string): HostsFileFacts | Unreachable {
+/** @param ownMachineId of the machine that runs this program */
+export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
   const parts = answerParts(stdout);
   const [hosts, resolved] = [parts.get("hosts"), partWord(parts.get("path"))];
   if (hosts === undefined || !parts.has("owner")) return { unreachable: "its answer was cut off" };
@@ -91,5 +95,6 @@ export function parseHostsFileFacts(stdout: string): HostsFileFacts | Unreachabl
       ? unread
       : ((Object.hasOwn(reasonsByFinding, found) ? reasonsByFinding[found] : undefined) ??
         findManagerComment(file.text));
-  return { file, ...(readOnly !== undefined && { readOnly }) };
+  const isThisMachine = ownMachineId !== "" && partWord(parts.get("machine-id")) === ownMachineId;
+  return { file, ...(readOnly !== undefined && { readOnly }), ...(isThisMachine && { isThisMachine }) };
 }

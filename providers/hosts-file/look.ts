@@ -1,4 +1,5 @@
 /** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
+import { readFile } from "node:fs/promises";
 import type { LookAccess } from "../change/look-access.ts";
 import type { Change, CollectFacts, World } from "../change/world.ts";
 import { filterKeys, inChunks, mapValues } from "../collections.ts";
@@ -28,13 +29,11 @@ const probedAtOnce = 20;
 /** A search names each retired host, and a command line has 128 KiB. */
 const namesPerSearch = 50;
 
-export const probeHostsFile = (host: RemoteHost): Promise<HostsFileFacts | Unreachable> =>
-  askHost(
-    host,
-    hostsFileScript(),
-    { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile },
-    parseHostsFileFacts,
-  );
+export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
+  const ownMachineId = (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
+  const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile };
+  return askHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
+}
 
 /** A host that has just failed to answer is not tried again. */
 async function probeHosts<T extends object>(

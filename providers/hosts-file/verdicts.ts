@@ -2,7 +2,8 @@
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../change/planned-removals.ts";
 import type { Change, World } from "../change/world.ts";
 import { groupBy, mapValues } from "../collections.ts";
-import { isIpLiteral } from "../openshift/host/addresses.ts";
+import { isAddressOf, isIpLiteral } from "../openshift/host/addresses.ts";
+import { addressInChange } from "../openshift/host/change-hosts.ts";
 import { type FileFacts, isReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { type HostPatterns, hostPatterns } from "../openshift/host/patterns.ts";
@@ -17,6 +18,12 @@ export interface EntryVerdict {
   readonly entries: readonly HostsEntry[];
   /** Why they are kept; absent if they may be deleted. */
   readonly kept?: string;
+}
+
+interface EntryPlace {
+  /** The declared host that has the file. */
+  readonly host: string;
+  readonly retired: string;
 }
 
 export interface FileVerdicts {
@@ -49,16 +56,28 @@ export function judgeEntries(world: World, change: Change): Record<string, FileV
     const byOwner = groupBy(parseHostsEntries(facts.file.text), ownerOf);
     const verdicts = [...byOwner].flatMap(([retired, entries]): EntryVerdict[] => {
       if (retired === undefined || !isReady.has(retired)) return [];
-      const kept = facts.readOnly ?? findRemainingReference({ host, retired }, facts, plans, all);
+      const kept =
+        facts.readOnly ??
+        findOwnUse({ host, retired }, facts, all) ??
+        findRemainingReference({ host, retired }, facts, plans, all);
       return [{ retired, entries, ...(kept !== undefined && { kept }) }];
     });
     return { file: facts.file, verdicts };
   });
 }
 
+/** `report` and a return log in to the retired host, and its name is resolved on this machine or on the bastion. */
+function findOwnUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
+  const { logIn = change.hosts[retired]?.uncleaned?.logIn } = change.hosts[retired] ?? {};
+  if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
+  const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
+  const isBastion = bastion !== undefined && bastion !== false && isAddressOf(identityOf(host, change), bastion.host);
+  return facts.isThisMachine || isBastion ? "this program uses it to log in to the retired host by name" : undefined;
+}
+
 /** haproxy, for example, does not start with a server name that it cannot resolve. */
 function findRemainingReference(
-  { host, retired }: { readonly host: string; readonly retired: string },
+  { host, retired }: EntryPlace,
   { references }: SearchedHostsFile,
   plans: RemovalSteps,
   change: Change,

@@ -88,7 +88,8 @@ function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
   const { role, removal } = retirementIn(record) ?? {};
   if (removal === undefined || removal.hostsCleaned) return undefined;
   const names = role === "node" ? { node: record.node?.node, others: record.node?.others ?? [] } : record.names;
-  return { id: removal.id, host: asHost(removal), ...(names && { names }) };
+  const logIn = role === "node" ? record.node?.logIn : record.logIn;
+  return { id: removal.id, host: asHost(removal), ...(names && { names }), ...(logIn && { logIn }) };
 }
 
 /** @param masters in place of those of the configuration */

@@ -1,4 +1,5 @@
 /** The script that destroys a host's credentials, and the commands for doing it manually. */
+import { inChunks } from "../collections.ts";
 import { quote, sh } from "../text/quote.ts";
 import type { Credential, CredentialHandling } from "./credential-table.ts";
 import type { FoundCredential, HashedFile } from "./find-credentials.ts";
@@ -55,10 +56,7 @@ export function destroyFilesScript(machine: string, files: readonly HashedFile[]
 /** Paths a command line names at most: an administrator pastes it. */
 const perCommand = 40;
 
-const chunks = (paths: readonly string[]): string[][] =>
-  Array.from({ length: Math.ceil(paths.length / perCommand) }, (_, n) =>
-    paths.slice(n * perCommand, (n + 1) * perCommand),
-  );
+const chunks = (paths: readonly string[]): string[][] => inChunks(paths, perCommand);
 
 const shredFound = "-exec shred -u -- {} +";
 

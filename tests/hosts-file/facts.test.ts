@@ -11,6 +11,7 @@ import { isReachable } from "../../providers/openshift/host/facts.ts";
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "hosts-file-")));
 after(() => rmSync(folder, { recursive: true }));
 
+const ownMachineId = "abc";
 const text = "127.0.0.1 localhost\n";
 
 function readTree(files: Readonly<Record<string, string>>, linkTo?: string): HostsFileFacts {
@@ -23,6 +24,7 @@ function readTree(files: Readonly<Record<string, string>>, linkTo?: string): Hos
   if (linkTo !== undefined) symlinkSync(linkTo, join(root, "etc/hosts"));
   const facts = parseHostsFileFacts(
     execFileSync("sh", ["-c", hostsFileScript(root)], { encoding: "utf8", maxBuffer: 2 ** 24 }),
+    ownMachineId,
   );
   assert.ok(isReachable(facts));
   return facts;
@@ -33,6 +35,11 @@ it("reads a plain file, a linked file and a missing file", () => {
   assert.deepEqual([file.path, file.text, readOnly], ["/etc/hosts", text, undefined]);
   assert.equal(readTree({ "etc/hosts.site": text }, "hosts.site").file.path, "/etc/hosts.site");
   assert.deepEqual(readTree({}), { file: { path: "/etc/hosts", text: "", sha256: "" } });
+});
+
+it("recognizes the machine that this program runs on", () => {
+  assert.equal(readTree({ "etc/machine-id": `${ownMachineId}\n` }).isThisMachine, true);
+  assert.equal(readTree({ "etc/machine-id": "def\n" }).isThisMachine, undefined);
 });
 
 it("does not edit a file that is too large", () =>

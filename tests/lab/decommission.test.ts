@@ -722,9 +722,12 @@ test("… the record tells the run, who, and every step: beside the backups, and
 
 test("… what has nothing to do with each other ran at the same time, and what safety puts in order did not", () => {
   const lines = readFileSync(join(stackFiles.archive, "transcript.jsonl"), "utf8").split("\n");
-  const steps = [...(readRecord(lines).runs.at(-1)?.steps.values() ?? [])];
+  const runs = readRecord(lines).runs.map((run) => [...run.steps.values()]);
+  const steps = runs.at(-1) ?? [];
+  // with --all, an earlier run took the backups and stopped at the drain
+  const firstTry = runs.findLast((some) => some.some(({ begin }) => begin.resource === "MasterBackup")) ?? [];
   const span = (resource: string, does?: string): { from: number; until: number } => {
-    const own = steps.filter(({ begin }) => begin.resource === resource && begin.does === (does ?? begin.does));
+    const own = firstTry.filter(({ begin }) => begin.resource === resource && begin.does === (does ?? begin.does));
     assert.ok(own.length > 0, resource);
     const times = own.flatMap(({ begin, end }) => [begin.at, end?.at ?? ""].map(Date.parse));
     return { from: Math.min(...times), until: Math.max(...times) };

@@ -1,6 +1,5 @@
 /** A retirement with `etcHosts: clean` and `credentials: destroy`, the report on it, and the master's return. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { qualifiedName } from "../../lab/cluster.ts";
 import type { FollowUpReport } from "../../providers/follow-up/report.ts";
 import { shortName } from "../../simulator/model/texts.ts";
@@ -14,6 +13,9 @@ async function reportOf(stack: TestStack, ...hosts: readonly string[]): Promise<
   assert.equal(code, report.done ? 0 : 1, output);
   return report;
 }
+
+const setKey = (stack: TestStack, line: string): TestStack =>
+  stack.edit((text) => (text.includes(line) ? text : text.replace("config:\n", `$&  openshift-masters:${line}\n`)));
 
 /** The bytes, owner and mode of /etc/hosts on each host. */
 const hostsFilesOn = (hosts: readonly string[]): Promise<string[]> =>
@@ -50,12 +52,11 @@ export async function assertNothingIsLeft(host: string, stack: TestStack): Promi
   // as people save it: a comment in Latin-1, a carriage return, and no newline at the end
   const lastLines = String.raw`printf '# caf\351\r\n10.9.9.9\tprinter' >>/etc/hosts; chmod 664 /etc/hosts`;
   assertSucceeded(await runScriptOn("node-0", lastLines));
-  stack.edit((text) => `${text}  openshift-masters:etcHosts: clean\n`);
+  setKey(stack, "etcHosts: clean");
   assertSucceeded(await stack.upInBrief());
   const before = await hostsFilesOn(others);
 
-  if (!readFileSync(stack.config, "utf8").includes("credentials: destroy"))
-    stack.edit((text) => `${text}  openshift-masters:credentials: destroy\n`);
+  setKey(stack, "credentials: destroy");
   const retired = await stack.drop(host).upInBrief();
   assertSucceeded(retired);
   assert.match(oneLineOf(retired.output), /follow-up nothing but wiping the disk/);

@@ -109,7 +109,7 @@ export function nextYearTests(current: () => TestStack, everyone: readonly strin
     });
     assertSucceeded(ran);
     assert.equal((await stopped)?.code, 0);
-    const [, end = ""] = /(master-2\.example\.com is retired: [^]*?has\s+the commands)/.exec(ran.output) ?? [];
+    const [, end = ""] = /(master-2\.example\.com is retired: [^]*?`npm run report`)/.exec(ran.output) ?? [];
     assert.match(end, /1 of 2 masters ready, etcd 2 of 2 healthy, 1 of 2 nodes ready/);
     assert.match(end, /degraded +the Node of master-1\.example\.com is NotReady: /);
     assert.match(end, /not well +master-1\.example\.com is NotReady: /);

@@ -164,6 +164,21 @@ describe("an entry is kept", () => {
     await assertIdle(stack);
   });
 
+  it("on the bastion and on this machine, if SSH reaches the retired host by name", async () => {
+    const stack = await newStack({ ssh: { bastion: { host: site.balancer(0).address, user: "ops" } } });
+    Object.assign(stack.config.masters[m3] ?? {}, { sshAddress: m3 });
+    await stack.mustUp();
+    await stack.deleteLine(m3).mustUp({
+      probes: (simulated) => ({
+        hostsFile: async (host) => ({
+          ...(await simulated.hostsFile(host)),
+          ...(host.name === m0 && { isThisMachine: true }),
+        }),
+      }),
+    });
+    assert.deepEqual(listing(stack), [m0, lb0]);
+  });
+
   it("on a load balancer whose configuration still uses the name", async () => {
     const stack = await newStack();
     editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);

@@ -59,6 +59,7 @@ export interface UncleanedHost {
   readonly id: string;
   readonly host: ClusterHost;
   readonly names?: HostNames;
+  readonly logIn?: LogInSettings;
 }
 
 /** What a declared host is called elsewhere. */

@@ -1,9 +1,11 @@
 /** The part of the session that a look needs. */
+import { mapValues } from "../collections.ts";
 import type { Clock, ProbeContext, Probes } from "../lifecycle/probes.ts";
 import { stayingAs } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../openshift/host/facts.ts";
 import type { MasterFacts } from "../openshift/master/facts.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
+import { runConcurrently } from "../remote/machine/concurrently.ts";
 import type { Change, World } from "./world.ts";
 
 export interface LookAccess extends ProbeContext {
@@ -19,4 +21,26 @@ export const answeringMasters = (world: World, change: Change): [name: string, a
 export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
   const [through] = answeringMasters(world, change);
   return through && session.host(...through);
+}
+
+/** There may be hundreds of nodes. */
+const probedAtOnce = 20;
+
+/** The facts that a look has collected about a host, in whichever role; undefined if it was not queried. */
+export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>
+  hosts[name] ?? balancers[name] ?? nodes[name];
+
+/** Runs a probe on several hosts. A host that has just failed to answer is not tried again, which would cost a time-out. */
+export async function probeHosts<T extends object>(
+  session: LookAccess,
+  world: World,
+  hosts: HostAddresses,
+  probe: (host: RemoteHost, name: string) => Promise<T | Unreachable | undefined>,
+): Promise<Record<string, T | Unreachable>> {
+  const answers = await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
+    const known = factsInAnyRole(world, name);
+    const isSilent = known !== undefined && "unreachable" in known;
+    return [name, isSilent ? (known as Unreachable) : await probe(session.host(name, address), name)] as const;
+  });
+  return mapValues(Object.fromEntries(answers), (answer) => answer);
 }

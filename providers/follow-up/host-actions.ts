@@ -11,8 +11,7 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   const { name, state, data } = host;
   const retired = [name];
   if (state.is === "succeeded") return [];
-  if (state.is === "unfinished")
-    return [newAction("finish-retirement", "Finish the retirement", { retired, commands: [upCommand] })];
+  if (state.is === "unfinished") return [finishRetirement(name)];
   if (state.is === "rejoined") {
     const details = [`${name} is a Node or an etcd member again. Declare it, or see docs/retired-host.md.`];
     return [newAction("finish-retirement", "Check why a retired host is in the cluster", { retired, details })];
@@ -28,6 +27,9 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
 
 export const upCommand = ownCommand("pulumi", "up");
 
+export const finishRetirement = (name: string, details: readonly string[] = []): FollowUpAction =>
+  newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand] });
+
 const checkAgain = (name: string, why: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {
     retired: [name],
@@ -40,9 +42,8 @@ const checkAgain = (name: string, why: string): FollowUpAction =>
 const pathOf = ({ path, files }: FoundCredential): string => (files === undefined ? path : `${path} (${files} files)`);
 
 function credentialActions(name: string, { found, whole }: CredentialFacts, objection?: string): FollowUpAction[] {
-  const [toDestroy, toReview] = (["destroy", "review"] as const).map((wanted) =>
-    found.filter(({ handling }) => handling === wanted),
-  ) as [FoundCredential[], FoundCredential[]];
+  const toDestroy = found.filter(({ handling }) => handling === "destroy");
+  const toReview = found.filter(({ handling }) => handling === "review");
   const where = { retired: [name], on: [name] };
   const kinds = [...groupBy(toDestroy, ({ of }) => of.what)].map(
     ([what, some]) => `${what}: ${firstOfList(some.map(pathOf), 2)}`,

@@ -37,7 +37,7 @@ export interface StoredRetirements {
   readonly reports: Readonly<Record<string, RetirementRecord>>;
 }
 
-const probedAtOnce = 20;
+const checkedAtOnce = 20;
 
 /** A search names each retired host, and a command line has 128 KiB. */
 const hostsPerSearch = 100;
@@ -67,7 +67,7 @@ export async function collectFollowUp(
   const world = { ...seen, ...(await collectStorage(session, seen, change, () => Promise.resolve({}))) };
   const check = { session, world, atRest, ledger, reports: stored.reports };
   const retirements = Object.entries(retiringOperations(ledger)).filter(([name]) => names.includes(name));
-  const hosts = await runConcurrently(retirements, probedAtOnce, ([name, removal]) =>
+  const hosts = await runConcurrently(retirements, checkedAtOnce, ([name, removal]) =>
     checkFormerHost(name, removal, check, change),
   );
   const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "succeeded"].includes(state.is));

@@ -7,7 +7,7 @@ import type { Settings } from "../settings.ts";
 import { escapeControls, firstOfList, sh } from "../text/quote.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost, ReferenceSearch } from "./facts.ts";
-import { upCommand } from "./host-actions.ts";
+import { finishRetirement, upCommand } from "./host-actions.ts";
 
 export interface ReferenceContext {
   readonly hosts: readonly FormerHost[];
@@ -36,14 +36,8 @@ const lineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
 
 function adviceAction(finding: Finding): FollowUpAction {
   const { leaving, on, what, lines, outcome } = finding;
-  const retired = [leaving];
-  if (!isLeftToPeople(outcome))
-    return newAction("finish-retirement", "Finish the retirement", {
-      retired,
-      details: [`${what} on ${on} has not been edited yet`],
-      commands: [upCommand],
-    });
-  const where = { retired, on: on === "the cluster" ? [] : [on] };
+  if (!isLeftToPeople(outcome)) return finishRetirement(leaving, [`${what} on ${on} has not been edited yet`]);
+  const where = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
   const place = lines.length === 0 ? what : `${what}, ${lineNumbers(finding)}`;
   const details = [outcome.left];
   return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details });

@@ -1,16 +1,15 @@
 /** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
-import { readFile } from "node:fs/promises";
-import type { LookAccess } from "../change/look-access.ts";
+import { type LookAccess, probeHosts } from "../change/look-access.ts";
 import type { Change, CollectFacts, World } from "../change/world.ts";
 import { filterKeys, inChunks, mapValues } from "../collections.ts";
 import { findServedVolumes } from "../dependents/data.ts";
 import { collectStorage } from "../dependents/look.ts";
 import { returningHosts, stayingHosts, staysAs } from "../openshift/host/change-hosts.ts";
-import { type HostAddresses, type Unreachable, ifKnown, isReachable } from "../openshift/host/facts.ts";
+import { type Unreachable, ifKnown, isReachable } from "../openshift/host/facts.ts";
 import { largestFile } from "../openshift/host/framed-answers.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type RemoteHost, askHost } from "../remote/host/host.ts";
-import { runConcurrently } from "../remote/machine/concurrently.ts";
+import { readOwnMachineId } from "../remote/machine/local-host.ts";
 import type { FileMention, HostLeftovers } from "../retirement-report/leftovers/host-files.ts";
 import { findClusterUse, findRunHold, hostsDueForCleanup, withUncleanedLeaving } from "./due.ts";
 import { hostsFilePath, parseHostsEntries } from "./entries.ts";
@@ -24,30 +23,13 @@ import {
 } from "./facts.ts";
 import { namePatterns } from "./verdicts.ts";
 
-const probedAtOnce = 20;
-
 /** A search names each retired host, and a command line has 128 KiB. */
 const namesPerSearch = 50;
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
-  const ownMachineId = (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
+  const ownMachineId = await readOwnMachineId();
   const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile };
   return askHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
-}
-
-/** A host that has just failed to answer is not tried again. */
-async function probeHosts<T extends object>(
-  session: LookAccess,
-  world: World,
-  hosts: HostAddresses,
-  probe: (host: RemoteHost) => Promise<T | Unreachable | undefined>,
-): Promise<Record<string, T | Unreachable>> {
-  const answers = await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
-    const known: object | undefined = world.hosts[name] ?? world.balancers[name] ?? world.nodes[name];
-    const isSilent = known !== undefined && "unreachable" in known;
-    return [name, isSilent ? (known as Unreachable) : await probe(session.host(name, address))] as const;
-  });
-  return mapValues(Object.fromEntries(answers), (answer) => answer);
 }
 
 /** `world.hostsCleanup`, if a cleanup is due. */
@@ -62,10 +44,11 @@ export async function collectDueCleanup(
   const all = withUncleanedLeaving(change);
   const runHold = findRunHold(world, change);
   const holds = Object.fromEntries(names.map((name) => [name, runHold ?? findClusterUse(name, world, change, all)]));
-  if (Object.values(holds).every((hold) => hold !== undefined))
-    return { hostsCleanup: { ready: [], held: mapValues(holds, (hold) => hold), files: {} } };
-  const ofRun = await collect("storage");
-  const storage = ofRun.storage === undefined ? await collectStorage(session, world, all, collect) : ofRun;
+  const collectVolumes = async (): Promise<Partial<World>> => {
+    const ofRun = await collect("storage");
+    return ofRun.storage === undefined ? collectStorage(session, world, all, collect) : ofRun;
+  };
+  const storage = Object.values(holds).includes(undefined) ? await collectVolumes() : {};
   return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, all, holds) };
 }
 

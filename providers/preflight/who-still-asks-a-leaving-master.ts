@@ -45,13 +45,13 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || nobodyLeaves(change)) return {};
   const all = leftoverFindings(world, change);
   const missed = unsearchedPlaces(world);
-  const mended = leavingHostNames(change).flatMap((leaving) =>
+  const removals = leavingHostNames(change).flatMap((leaving) =>
     describeRemovals(
       leaving,
       all.filter((finding) => finding.leaving === leaving),
     ),
   );
-  const routine = [...mended, ...describeRemaining(all)];
+  const routine = [...removals, ...describeRemaining(all)];
   return {
     refusals: refuseAskers(all),
     notes: [

@@ -1,11 +1,11 @@
 /** Destroys the credentials on a retired host that a verified archive holds, and proves that they are gone. */
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
+import { readOwnMachineId } from "../remote/machine/local-host.ts";
 import { escapeControls, firstOfList, lastLines } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 import { isHomeKubeconfig, isRestorable } from "./credential-paths.ts";
@@ -70,8 +70,8 @@ export async function destroyCredentials(
 async function checkPermission({ session, learnt, change: wanted }: StepContext, name: string): Promise<string> {
   session.forget();
   const { world, change } = await session.look(wanted);
-  const here = await readFile("/etc/machine-id", "utf8").catch(() => "");
-  const why = objectionToDestroying(name, { world, change, known: learnt.known, here: here.trim() });
+  const here = await readOwnMachineId();
+  const why = objectionToDestroying(name, { world, change, known: learnt.known, here });
   const machine = learnt.known[name]?.machine;
   if (why !== undefined || machine === undefined) throw credentialsKept(name, why ?? "its machine id is not known");
   return machine;

@@ -1,23 +1,17 @@
 /** Asks every host that can be reached, and the cluster, who still names the hosts that leave. Reads only. */
-import type { LookAccess } from "../change/look-access.ts";
+import { type LookAccess, factsInAnyRole, probeHosts } from "../change/look-access.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
 import type { Probes, SearchedHost } from "../lifecycle/probes.ts";
-import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
-import { type HostAddresses, type Unreachable, isReachable } from "../openshift/host/facts.ts";
+import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
-import type { MasterFacts, NodeFacts } from "../openshift/master/facts.ts";
 import { askHost } from "../remote/host/host.ts";
-import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { leavingPatterns } from "./findings.ts";
 import { clusterLeftovers, clusterLeftoversScript } from "./leftovers/cluster.ts";
 import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host-files.ts";
 import type { HostPatterns } from "../openshift/host/patterns.ts";
-
-/** Hosts that are asked at the same time: there may be hundreds of nodes. */
-const atOnce = 20;
 
 /** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
 export function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
@@ -36,26 +30,16 @@ export async function searchForLeftovers(
 ): Promise<Partial<World>> {
   const looked = leavingPatterns(world, change);
   if (looked.length === 0) return {};
-  const hostFacts: Readonly<Record<string, Reached | Unreachable | undefined>> = {
-    ...world.nodes,
-    ...world.balancers,
-    ...world.hosts,
-  };
   // a leaving master that stays as a load balancer keeps its own files for a return
   const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
-  const answers = runConcurrently(Object.entries(searched), atOnce, async ([name, address]) => {
-    const facts = hostFacts[name];
-    // it has just been tried: another time-out would tell nothing new
-    const answer = isReachable(facts)
-      ? await session.driver.probes.hostLeftovers(session.host(name, address), looked)
-      : { unreachable: facts?.unreachable ?? "it was not looked at" };
-    return [name, answer] as const;
-  });
+  const answers = probeHosts(session, world, searched, async (host, name) =>
+    factsInAnyRole(world, name) === undefined
+      ? { unreachable: "it was not looked at" }
+      : session.driver.probes.hostLeftovers(host, looked),
+  );
   const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, looked)]);
-  return { leftovers: { hosts: Object.fromEntries(hosts), cluster } };
+  return { leftovers: { hosts, cluster } };
 }
-
-type Reached = MasterFacts | BalancerFacts | NodeFacts;
 
 const looking = (deadline: number) => ({
   what: "looking for who names the leaving hosts",

@@ -3,6 +3,7 @@
  * group, so that all it started can be ended.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { readFile } from "node:fs/promises";
 import { filterKeys } from "../../collections.ts";
 import { commandSent, faultsWithoutLink, withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
@@ -21,6 +22,10 @@ const grace = 10_000;
 /** For commands that the administrator configured for ssh or Ansible: all but the stack's secrets. */
 export const administratorsEnvironment = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
+
+/** Empty if this machine has none. */
+export const readOwnMachineId = async (): Promise<string> =>
+  (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
 
 export const thisMachine: ScriptRunner = {
   name: "this machine",

@@ -20,7 +20,7 @@ const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {
   unfinished: "its retirement is not finished",
   rejoined: "is in the cluster again",
   replaced: "another machine now, so nothing else was run there",
-  succeeded: "not checked",
+  reused: "not checked",
 };
 
 /** The reason why a host is unchecked is among the actions. */

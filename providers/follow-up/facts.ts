@@ -15,7 +15,7 @@ export type FormerHostState =
   /** The same machine is a Node or an etcd member again, and is not declared. */
   | { readonly is: "rejoined" }
   /** Another host of the cluster has its name or address, so nothing was checked. */
-  | { readonly is: "succeeded"; readonly why: string }
+  | { readonly is: "reused"; readonly why: string }
   /** Another machine answers at its address. */
   | { readonly is: "replaced"; readonly why: string }
   /** It does not answer, and that is expected or it had no credentials left. */

@@ -54,7 +54,7 @@ export function stateInCluster(
     successor.role !== "nodes" &&
     successor.role !== "masters";
   if (successor !== undefined && !isItself)
-    return { is: "succeeded", why: `${successor.by} is declared in openshift-masters:${successor.role}` };
+    return { is: "reused", why: `${successor.by} is declared in openshift-masters:${successor.role}` };
   if (isTraceUnknown(world, change)) return { is: "unchecked", why: "the cluster could not be queried" };
   if (removal.state === "open" && !removal.inherited && !removal.followUp) return { is: "unfinished" };
   const isHost = addressMatcher(identityOf(name, change));
@@ -65,5 +65,5 @@ export function stateInCluster(
   if (node === undefined && !isMember) return undefined;
   if (removal.state === "open" || removal.state === "waiting") return { is: "unfinished" };
   if (node === undefined || node.machine === undefined || node.machine === machine) return { is: "rejoined" };
-  return { is: "succeeded", why: `the Node ${escapeControls(node.name)} has its name or address` };
+  return { is: "reused", why: `the Node ${escapeControls(node.name)} has its name or address` };
 }

@@ -10,7 +10,7 @@ import type { FormerHost } from "./facts.ts";
 export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   const { name, state, data } = host;
   const retired = [name];
-  if (state.is === "succeeded") return [];
+  if (state.is === "reused") return [];
   if (state.is === "unfinished") return [finishRetirement(name)];
   if (state.is === "rejoined") {
     const details = [`${name} is a Node or an etcd member again. Declare it, or see docs/retired-host.md.`];

@@ -70,7 +70,7 @@ export async function collectFollowUp(
   const hosts = await runConcurrently(retirements, checkedAtOnce, ([name, removal]) =>
     checkFormerHost(name, removal, check, change),
   );
-  const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "succeeded"].includes(state.is));
+  const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
   const searches: ReferenceSearch[] = [];
   for (const some of inChunks(searched, hostsPerSearch)) searches.push(await searchReferences(some, check));
   return { hosts, searches, awaitingRestart: unlessRefused(() => mastersAwaitingRestart(seen, atRest)) ?? [] };

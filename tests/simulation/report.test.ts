@@ -126,7 +126,7 @@ describe("nothing further is run at the address", () => {
     const stack = await afterRetirement();
     addNode(stack.cluster, { name: "new.example.com", address });
     const report = await stack.report([], forbidding(address));
-    assert.deepEqual([report.hosts[0]?.state, report.actions], ["succeeded", []]);
+    assert.deepEqual([report.hosts[0]?.state, report.actions], ["reused", []]);
   });
 });
 

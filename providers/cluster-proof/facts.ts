@@ -2,7 +2,7 @@
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import type { Renewals } from "../openshift/cluster/leases.ts";
 import { clusterShell } from "../openshift/cluster/oc-environment.ts";
-import { askLeases } from "../openshift/cluster/probe.ts";
+import { askLeases, leasesShell } from "../openshift/cluster/probe.ts";
 import { partInBrief, partLines } from "../openshift/host/facts.ts";
 import { answerParts, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { escapeControls, quote } from "../text/quote.ts";
@@ -45,7 +45,8 @@ const itemRows = (fields: string): string => quote(`jsonpath={range .items[*]}${
 export const proofProbe = (): string =>
   scriptInParts(`${clusterShell}
 checked nodes o get nodes -o ${itemRows(`{.metadata.name}{"|"}${conditionField("Ready", "status")}${conditionField("Ready", "lastHeartbeatTime")}${conditionField("Ready", "message")}`)}
-checked beats o get leases -n kube-node-lease -o ${itemRows('{.metadata.name}{"|"}{.spec.renewTime}')}
+${leasesShell}
+checked beats get_leases -n kube-node-lease -o ${itemRows('{.metadata.name}{"|"}{.spec.renewTime}')}
 checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${itemRows(
     `{.metadata.namespace}{"|"}{.metadata.name}{"|"}${ownerField("kind")}${ownerField("name")}${conditionField("PodScheduled", "status")}{.status.containerStatuses[*].state.waiting.reason}{"|"}${conditionField("PodScheduled", "message")}`,
   )}

@@ -1,14 +1,24 @@
 /** What is asked of the cluster in one go. */
 import { quote } from "../../text/quote.ts";
-import { scriptInParts } from "../host/framed-answers.ts";
+import { scriptInParts, sideBySide } from "../host/framed-answers.ts";
 import { returnedAnnotation } from "./node-marks.ts";
 import { clusterShell } from "./oc-environment.ts";
 
 const holderAnnotation = `{.metadata.annotations.control-plane\\.alpha\\.kubernetes\\.io/leader}`;
 
+/**
+ * `get_leases ARG…` lists Lease objects, and prints nothing if the cluster has no such API, as 3.11. For a kind that it
+ * does not know, `oc` would discard its cache and query every API group again. It must follow another `o get`, which
+ * has put the list of groups into that cache.
+ */
+export const leasesShell = `get_leases() {
+  groups=$(cat "$HOME"/.kube/cache/discovery/*/servergroups.json 2>/dev/null) || groups=$(o get --raw /apis) || return
+  case $groups in *'"coordination.k8s.io"'*) o get leases "$@" ;; esac; }`;
+
 /** The controllers' leases, in both forms: `renewalsIn` reads the answer. */
-export const askLeases = `checked leaders o get configmaps,endpoints -n kube-system -o ${quote(`jsonpath={range .items[*]}{.metadata.name}{"|"}${holderAnnotation}{"\\n"}{end}`)}
-checked leases o get leases -n kube-system -o ${quote('jsonpath={range .items[*]}{.metadata.name}{"|"}{.spec.holderIdentity}{"|"}{.spec.renewTime}{"\\n"}{end}')}`;
+export const askLeases = `${leasesShell}
+checked leaders o get configmaps,endpoints -n kube-system -o ${quote(`jsonpath={range .items[*]}{.metadata.name}{"|"}${holderAnnotation}{"\\n"}{end}`)}
+checked leases get_leases -n kube-system -o ${quote('jsonpath={range .items[*]}{.metadata.name}{"|"}{.spec.holderIdentity}{"|"}{.spec.renewTime}{"\\n"}{end}')}`;
 
 /** Nothing but who leads the controllers: cheap enough to be asked every second. */
 export const leasesProbe = (): string => scriptInParts(`${clusterShell}\n${askLeases}`);
@@ -52,9 +62,9 @@ export function clusterProbe(
 ): string {
   const pods = `{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
   const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"|"}{.spec.taints}{"|"}{.metadata.annotations.${returnedAnnotation}}{"\\n"}{end}`;
-  return scriptInParts(`${clusterShell}
-checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
-checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}
-${withLeases ? askLeases : ""}
-${podsOfNodesShell(leaving, nodes, (first) => `jsonpath={range .items[*]}${first}${pods}`, "{.spec.nodeName}")}`);
+  const nodesAndEndpoints = `checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
+checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}`;
+  const leasesAndPods = `${withLeases ? askLeases : ""}
+${podsOfNodesShell(leaving, nodes, (first) => `jsonpath={range .items[*]}${first}${pods}`, "{.spec.nodeName}")}`;
+  return scriptInParts(`${clusterShell}\n${sideBySide(nodesAndEndpoints, leasesAndPods)}`);
 }

@@ -29,6 +29,10 @@ file() { if [ ! -e "$2" ]; then frame "$1" absent
 ${body}
 ); printf '\\n%s ${endOfAnswer}' "$mark"; } | base64 -w0; echo`;
 
+/** Runs two lists of parts at the same time. The second one's output waits in a pipe, so the order stays the same. */
+export const sideBySide = (first: string, second: string): string =>
+  `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
+
 /** One part of an answer. */
 export interface AnswerPart {
   /** Exit code; or why there is no text. */

@@ -3,6 +3,7 @@
  * that the cluster lacks is no error.
  */
 import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
+import { leasesShell } from "../../openshift/cluster/probe.ts";
 import { answerParts, partUtf8, scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { escapeControls, lastLines, quote } from "../../text/quote.ts";
 import type { HostPatterns } from "../../openshift/host/patterns.ts";
@@ -97,8 +98,9 @@ export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string
       `  printf '%s\\n' "$answer" | sed ${quote(holders)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
   );
   return scriptInParts(`${clusterShell}
+${leasesShell}
 ask() { what=$1; shift
-  if ! answer=$(o get "$@" 2>&1); then
+  if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
     case $answer in *"have a resource type"*|*NotFound*) return ;; esac
     echo "unknown $what: $(printf '%s\\n' "$answer" | tail -n 1 | head -c 300)"; return; fi
 ${filters.join("\n")}

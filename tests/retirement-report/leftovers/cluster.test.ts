@@ -16,6 +16,7 @@ const leader = (name: string): string => `{"holderIdentity":"${name}_${uuid}","l
 
 /** As kubectl 1.24 printed it for objects of these forms. */
 const printed = {
+  groups: ['{"groups":[{"name":"apps"},{"name":"coordination.k8s.io"}]}'],
   default: [
     "Endpoints|default|kubernetes|addresses|192.168.55.8",
     "Endpoints|default|kubernetes|addresses|192.168.55.21",
@@ -50,6 +51,7 @@ const ocCalls = (script: string) => host.fake("oc", `echo "$HOME $KUBECONFIG $1 
 const answers = Object.entries(printed).map(([name, lines]) => {
   host.file(`answer-${name}`, `${lines.join("\n")}\n`);
   const match = {
+    groups: "*'--raw /apis'",
     default: "*'endpoints -n default'*",
     webconsole: "*webconsole-config*",
     oauthclients: "*oauthclients*",

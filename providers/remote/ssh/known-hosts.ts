@@ -97,7 +97,8 @@ function parse(text: string): { entries: KnownHostsLine[]; authorities: string[]
 function matchesHost(hosts: string, name: string): boolean {
   if (hosts.startsWith("|")) return matchesHash(hosts, name);
   const patterns = hosts.split(",");
-  const hit = (pattern: string) => wildcard(pattern).test(name);
+  const hit = (pattern: string) =>
+    /[*?]/.test(pattern) ? wildcard(pattern).test(name) : pattern.toLowerCase() === name;
   return !patterns.some((p) => p.startsWith("!") && hit(p.slice(1))) && patterns.some((p) => p !== "" && hit(p));
 }
 

@@ -35,6 +35,7 @@ import { restartAloneScript } from "../providers/flannel-network/restart-script.
 import { profileProbe } from "../providers/master-comparison/profile.ts";
 import { hostsFileScript } from "../providers/hosts-file/facts.ts";
 import { lastWordsScript } from "../providers/master-config/last-words.ts";
+import { backOffsScript } from "../providers/master-config/slow-start.ts";
 import {
   missingFilesScript,
   putBackInHomeScript,
@@ -233,6 +234,7 @@ export const hostScripts = (): Record<string, string> => ({
     run: sampleRun.run,
   }),
   streamScript: streamScript(backupPlace("master", sampleHost, sampleRun), "tar.gz"),
+  backOffsScript: backOffsScript(1),
   hostsFileScript: hostsFileScript(),
   hostLeftoversScript: hostLeftoversScript(sampleWords),
   clearUpScript: clearUpScript({ root: "", folder: "/backup/master-3", run: sampleRun.run }),

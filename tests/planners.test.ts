@@ -64,6 +64,9 @@ import {
 } from "./change/world.ts";
 import { judgeInTexts as judge } from "./preflight/judged.ts";
 
+const restartCommand =
+  "set the annotation openshift-masters/restarted in /etc/origin/node/pods/apiserver.yaml   # if that file cannot be edited: master-restart api";
+
 const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.example.com"];
 const briefSteps = (steps: readonly Step[]): string[] => steps.map((step) => `${step.do} ${step.host}`);
 const only = (steps: readonly Step[]): Step => {
@@ -254,7 +257,7 @@ describe("4→3: each planner's steps", () => {
         `${lb0}: \`disabled\` on its server lines, reload`,
         `${lb1}: set server atomic-openshift-api/master${n} state drain`,
         withdrawCommands(masterAddress(n)),
-        "master-restart api",
+        restartCommand,
         `${lb0}: put back, proved UP`,
         `${lb1}: put back, proved UP`,
       ]);
@@ -659,7 +662,7 @@ describe("half done", () => {
     const restart = steps.at(-1);
     assert.ok(restart?.do === "restart-master");
     assert.deepEqual(restart.balancers, []);
-    assert.deepEqual(restart.commands, ["master-restart api"]);
+    assert.deepEqual(restart.commands, [restartCommand]);
   });
   it("a process of unknown age is not restarted again and again", () =>
     assert.deepEqual(

@@ -7,6 +7,7 @@ import {
   type StepContext,
   waitForAnswer,
 } from "../change/apply-context.ts";
+import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
 import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-out-of-service.ts";
 import { renewalsIn } from "../openshift/cluster/facts.ts";
@@ -20,11 +21,13 @@ import { redact } from "../remote/host/errors.ts";
 import { withdrawEndpoint } from "../service-endpoints/apply.ts";
 import { quote } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
+import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 import { isNews, lastWordsIn, lastWordsScript } from "./last-words.ts";
+import { type RestartRequest, backOffsScript, hasCrashed, isFatal, parseBackOffs } from "./slow-start.ts";
 
 /**
- * The longest wait for a restarted API, in seconds. The kubelet restarts at once the first time, then after 10 s,
- * doubling to 5 min until ten quiet minutes have passed; the start itself takes up to a minute.
+ * The longest wait for a restarted API, in seconds. After `master-restart` or a crash, the kubelet's back-off lasts up
+ * to 5 min; the start itself takes up to a minute.
  */
 export const restartSeconds = 390;
 
@@ -37,12 +40,16 @@ const readinessScript = (port: ApiPort): string =>
 for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;
 
 /** Restarts the API of one staying master, which is out of every load balancer meanwhile. */
-export async function restartMaster(context: StepContext, step: Step<"restart-master">): Promise<void> {
+export async function restartMaster(given: StepContext, step: Step<"restart-master">): Promise<void> {
+  // in a return, this step comes once the returning master serves
+  const context = { ...given, change: afterReturn(given.change) };
   await awaitOtherMasters(context, step.node);
+  const prepared = await prepareRestart(hostOfChange(context, step.host));
   await takeOutOfPools(context, step.balancers, step.node, () => controllersAreLed(context, step.host));
+  const before = await listeningProcess(context, step.host, step.port);
   await permitChange(context);
   await withdrawEndpoint(context, step.host);
-  await restartApi(context, step.host, step.port);
+  await restartApi(context, step, before, prepared);
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
@@ -67,24 +74,26 @@ export async function askReadiness(
   return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
-/** The exit status of `timeout`. */
-const timeoutExitCode = 124;
+/** Seconds for the old process to stop: the kubelet reads its manifests every 20 s, and waits 30 s for a container. */
+const stopSeconds = 120;
 
-/** master-restart only waits for the stop, and succeeds if nothing ran: the proof is a new process that is ready. */
-async function restartApi(context: StepContext, name: string, port: number): Promise<void> {
-  const host = hostOfChange(context, name);
-  const before = await listeningProcess(context, name, port);
-  context.say(`${name}: master-restart api`);
-  const { code, stderr } = await host.run("/usr/local/bin/master-restart api", {
-    what: "restarting api",
-    deadline: 120,
-    // master-restart gave up waiting for the container, which may still end
-    ok: [0, timeoutExitCode],
-  });
+/** The restart is verified by a new process that is ready. @param before the id of the process that listens */
+async function restartApi(
+  context: StepContext,
+  { host: name, port }: Step<"restart-master">,
+  before: string,
+  prepared: PreparedRestart,
+): Promise<void> {
+  const request = await requestRestart(context, name, prepared);
+  const { remark: why } = request;
+  if (request.method === "new pod" && before !== "") {
+    const seen = `the old process still listens on port ${port}; check that the node service runs there`;
+    const isStopped = async () =>
+      (await listeningProcess(context, name, port)) === before ? { seen } : { done: true };
+    await waitForAnswer(context, `${name}: the kubelet replaces the API's pod`, stopSeconds, isStopped, shortPause);
+  }
   await withdrawEndpoint(context, name);
-  const hangs = `master-restart gave up waiting for its container: end that by hand (crictl or docker), and run this again`;
-  const why = code === timeoutExitCode ? hangs : stderr.trim();
-  const saidLast = lastWords(context, name, port, restartSeconds);
+  const saidLast = watchSlowStart(context, name, port, request);
   // who listens is asked until a new process answers: it costs a host that is starting its API more than readiness
   let [pid, isAnswering] = ["", false];
   const readiness = await waitForAnswer(
@@ -144,29 +153,46 @@ const questionSeconds = 10;
 const mostReports = 5;
 
 /**
- * Shows the last log lines of an API that does not come back, so that somebody can mend it during the wait.
- * @param most seconds that the API is waited for in all
+ * Reports a back-off, and shows the last log lines of an API that crashes, so that somebody can fix it during the wait.
  * @returns a function to call whenever nothing listens; it gives those lines, or nothing while it is too early
  */
-export function lastWords(context: StepContext, name: string, port: number, most: number): () => Promise<string> {
+function watchSlowStart(context: StepContext, name: string, port: number, request: RestartRequest) {
+  const { log } = context.session.pages;
   const started = Date.now();
   const reported: string[] = [];
-  let [askedAt, last] = [0, ""];
-  return async () => {
+  let [askedAt, last, isBackOffReported] = [0, "", false];
+  return async (): Promise<string> => {
     const now = Date.now();
-    if (now - started < silentSeconds * 1000 || now - askedAt < questionSeconds * 1000) return last;
+    const quietSeconds = request.method === "master-restart" ? questionSeconds / 2 : silentSeconds;
+    if (now - started < quietSeconds * 1000 || now - askedAt < questionSeconds * 1000) return last;
     askedAt = now;
-    last = (await askLastWords(context, name)) || last;
-    if (reported.length < mostReports && isNews(last, reported.at(-1) ?? "")) {
+    const [words, backOffs] = await Promise.all([askLastWords(context, name), askBackOffs(context, name, request)]);
+    last = words || last;
+    const [backOff] = backOffs.slice(-1);
+    const isFaulty = hasCrashed(request, backOffs) || isFatal(last);
+    if (!isFaulty && backOff !== undefined && !isBackOffReported) {
+      isBackOffReported = true;
+      await log.page(
+        `${name}: the kubelet counts master-restart as a crash, and waits ${backOff} s before it starts the API. No action is needed.`,
+      );
+    }
+    if (isFaulty && reported.length < mostReports && isNews(last, reported.at(-1) ?? "")) {
       reported.push(last);
       const after = Math.round((now - started) / 1000);
-      await context.session.pages.log.page(
-        `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  mend that there; this run waits for ${most} s in all, and goes on by itself`,
+      const retry = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
+      await log.page(
+        `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  Fix that on the host.${retry} This run waits for ${restartSeconds} s in all, and continues by itself.`,
       );
     }
     return last;
   };
 }
+
+const askBackOffs = (context: StepContext, name: string, { time }: RestartRequest): Promise<number[]> =>
+  askForOutput(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20).then(
+    parseBackOffs,
+    () => [],
+  );
 
 async function askLastWords(context: StepContext, name: string): Promise<string> {
   try {

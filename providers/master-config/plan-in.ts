@@ -8,8 +8,7 @@ import {
   urlDifferences,
 } from "../change/joining.ts";
 import { stayingMasterFacts } from "../change/planner.ts";
-import { asJoining } from "../change/returns.ts";
-import type { Step } from "../change/step.ts";
+import { afterReturn, asJoining } from "../change/returns.ts";
 import type { Planner } from "../change/world.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf } from "../openshift/host/addresses.ts";
 import { retiredMasters, stayingHosts, stayingMasters } from "../openshift/host/change-hosts.ts";
@@ -25,7 +24,8 @@ import {
   withMasterCount,
 } from "../openshift/master/config.ts";
 import { unlessRefused } from "../text/refusal.ts";
-import { clientUrlsEditor, noProxyEditor } from "./plan.ts";
+import { clientUrlsEditor, keepingFileTime, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
+import { knowsTooFewMembers } from "./restart-reasons.ts";
 
 /** Nothing is restarted: a running API works without the added endpoint. */
 export const planMasterConfigIn: Planner = (world, change) => {
@@ -58,9 +58,16 @@ export const planMasterConfigIn: Planner = (world, change) => {
   });
 };
 
-/** A file that is newer than its API would make the next plan restart that API. */
-const keepingFileTime = (step: Step): Step =>
-  step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
+/** The restarts of the APIs that would know too few members. They come last, once the returning master serves. */
+export const planRestartsAfterReturn: Planner = (world, change) => {
+  if (change.settings.restart !== "now") return [];
+  const edits = planMasterConfigIn(world, change).flatMap((step) =>
+    step.do === "edit" && step.edit.before.path === masterPaths.masterConfig ? [step.host] : [],
+  );
+  return mastersInRestartOrder(world, change)
+    .filter((host) => knowsTooFewMembers(stayingMasterFacts(world, host), change, edits.includes(host)))
+    .map((host) => restartStep(host, world, afterReturn(change)));
+};
 
 /** The returning master's own master-config.yaml. */
 export function withCurrentClientUrls(text: string, lists: OwnLists): string {

@@ -8,6 +8,7 @@ import {
   isAtRest,
   listEditInWords,
   nobodyEverLeft,
+  nobodyLeaves,
   stayingMasterFacts,
 } from "../change/planner.ts";
 import { faultOnMaster } from "../change/read-back.ts";
@@ -26,7 +27,7 @@ import {
   stayingHosts,
   stayingMasters,
 } from "../openshift/host/change-hosts.ts";
-import { type FileFacts, ifReachable, isReachable } from "../openshift/host/facts.ts";
+import { type FileFacts, ifReachable } from "../openshift/host/facts.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import {
@@ -38,10 +39,11 @@ import {
   isEtcdUrl,
   masterCountOf,
 } from "../openshift/master/config.ts";
-import type { MasterFacts } from "../openshift/master/facts.ts";
+import { restartAnnotation } from "../openshift/master/restart-annotation.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Unanswered, unlessRefused } from "../text/refusal.ts";
+import { isApiOlderThanConfig, isRestartUnderWay, knowsTooFewMembers } from "./restart-reasons.ts";
 
 declare module "../change/step.ts" {
   interface Steps {
@@ -61,9 +63,6 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
 
-const isApiOlderThanConfig = ({ listeners, apiPort, configChanged }: MasterFacts): boolean =>
-  listeners.some(({ port, since }) => port === apiPort && since > 0 && since <= configChanged);
-
 /** A return restarts no API. These masters are restarted by the run after it. */
 export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
@@ -80,60 +79,92 @@ const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
     .map((balancer) => putBackStep(host, balancer, change));
 
 /**
- * Edits master-config.yaml and master.env and restarts the API, one master after the other. Leading controllers end
- * when their own API is away for 10 s, so masters without a lease come first: the leases move once at most.
+ * The order of restarts. Leading controllers exit when their own API is away for 10 s, so masters without a lease come
+ * first: the leases move once at most.
  */
+export function mastersInRestartOrder(world: World, change: Change): string[] {
+  const rank = (host: string): number => {
+    const facts = ifReachable(world.hosts[host]);
+    return facts && isRestartUnderWay(facts)
+      ? -1
+      : leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host).length;
+  };
+  return stayingMasters(change).toSorted((first, second) => rank(first) - rank(second));
+}
+
+/** A file that is newer than its API would make the next plan restart that API. */
+export const keepingFileTime = (step: Step): Step =>
+  step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
+
+/** Edits master-config.yaml and master.env and restarts the API, one master after the other. */
 export const planMasterConfig: Planner = (world, change) => {
   // an API that has not read its edited file yet is restarted however long ago somebody left
-  if (nobodyEverLeft(change)) return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
-  const count = stayingMasters(change).length;
-  const balancers = haproxyNames(change);
-  const pools = withAdoptedServers(world, change);
-  const leases = isReachable(world.cluster) ? world.cluster.controllers : {};
-  const masters = stayingMasters(change).toSorted(
-    (first, second) => leasesHeldBy(leases, first).length - leasesHeldBy(leases, second).length,
-  );
-  const plans = masters.map((host): { back: Step[]; steps: Step[] } => {
-    const facts = stayingMasterFacts(world, host);
-    const { masterConfig, masterEnv } = facts.files;
-    if (masterConfig === undefined)
-      throw new Unanswered(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
-    const config = configStep(host, masterConfig, world, change);
-    const env = masterEnv && envStep(host, masterEnv, change);
-    const changed = config !== undefined || env !== undefined;
-    // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
-    const isOld =
-      change.settings.restart === "now" && !hasOperation(change, "return") && (changed || isApiOlderThanConfig(facts));
-    const node = identityOf(host, change);
-    // the only master cannot leave its pools: its API is away while it restarts, as Preflight says
-    const around = isOld && count > 1 ? balancers : [];
-    const held = leasesHeldBy(leases, host);
-    const restart = (): Step => ({
-      do: "restart-master",
-      host,
-      node,
-      port: facts.apiPort,
-      balancers: around,
-      title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
-      commands: [
-        ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
-        ...(count > 1 ? [withdrawCommands(stayingHosts(change)[host]?.address ?? host)] : []),
-        "master-restart api",
-        ...around.map((name) => `${name}: put back, proved UP`),
-      ],
-      ...(held.length > 0 &&
-        count > 1 && { notes: [`after the others, since its controllers lead: ${held.join(", ")}`] }),
-    });
-    // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
-    const out =
-      around.length > 0 ? [] : balancers.filter((name) => isOutOfPool(world, change, name, host, isAtRest(change)));
-    const back = out.map((balancer) => putBackStep(host, balancer, change));
-    const steps = [...(config ? [config] : []), ...(env ? [env] : []), ...(isOld ? [restart()] : [])];
-    return { back, steps };
-  });
+  if (nobodyEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
+    return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
+  const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
   // those that a killed run left out come first: the others can only go while they are in service
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
+
+/** After a return or a rejoin, the ledger no longer shows that anybody left. */
+function needsRestartAnyway(host: string, world: World, change: Change): boolean {
+  const facts = ifReachable(world.hosts[host]);
+  return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
+}
+
+function planOnMaster(host: string, world: World, change: Change): { back: Step[]; steps: Step[] } {
+  const facts = stayingMasterFacts(world, host);
+  const { masterConfig, masterEnv } = facts.files;
+  if (masterConfig === undefined)
+    throw new Unanswered(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
+  const config = configStep(host, masterConfig, world, change);
+  const env = masterEnv && envStep(host, masterEnv, change);
+  const edits = [...(config ? [config] : []), ...(env ? [env] : [])];
+  // a running API works without the endpoint of a member that rejoins
+  const onlyAddsMember = nobodyLeaves(change) && adoptedMasters(change).length === 0;
+  // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
+  const isOutdated =
+    (edits.length > 0 && !onlyAddsMember) ||
+    (isApiOlderThanConfig(facts) && !nobodyEverLeft(change)) ||
+    knowsTooFewMembers(facts, change, config !== undefined);
+  const restarts =
+    isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
+  const restart = restarts ? restartStep(host, world, change) : undefined;
+  // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
+  const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, isAtRest(change));
+  const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
+  return {
+    back: out.map((balancer) => putBackStep(host, balancer, change)),
+    steps: [...(onlyAddsMember ? edits.map(keepingFileTime) : edits), ...(restart ? [restart] : [])],
+  };
+}
+
+/** The annotation's value is chosen when the step runs, so it is not part of the plan. */
+const annotateCommand = `set the annotation ${restartAnnotation} in ${masterPaths.pods}/apiserver.yaml   # if that file cannot be edited: master-restart api`;
+
+export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
+  const hasOthers = stayingMasters(change).length > 1;
+  // the only master cannot leave its pools: its API is away while it restarts, as Preflight says
+  const around = hasOthers ? haproxyNames(change) : [];
+  const pools = withAdoptedServers(world, change);
+  const held = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
+  return {
+    do: "restart-master",
+    host,
+    node: identityOf(host, change),
+    port: stayingMasterFacts(world, host).apiPort,
+    balancers: around,
+    title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
+    commands: [
+      ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
+      ...(hasOthers ? [withdrawCommands(stayingHosts(change)[host]?.address ?? host)] : []),
+      annotateCommand,
+      ...around.map((name) => `${name}: put back, proved UP`),
+    ],
+    ...(held.length > 0 &&
+      hasOthers && { notes: [`after the others, since its controllers lead: ${held.join(", ")}`] }),
+  };
+}
 
 /**
  * etcdClientInfo.urls. Dropping a host also sets masterCount.

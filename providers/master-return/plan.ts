@@ -5,7 +5,7 @@ import { planMembershipIn } from "../etcd-membership/plan-in.ts";
 import { planFlannelIn } from "../flannel-network/plan-in.ts";
 import { planHostsRestore } from "../hosts-file/plan-in.ts";
 import { planPoolsIn } from "../load-balancer-pool/plan-in.ts";
-import { planMasterConfigIn } from "../master-config/plan-in.ts";
+import { planMasterConfigIn, planRestartsAfterReturn } from "../master-config/plan-in.ts";
 import { hasOperation, returningHosts } from "../openshift/host/change-hosts.ts";
 import { countedNoun } from "../pages/layout.ts";
 import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../pages/outline.ts";
@@ -30,6 +30,7 @@ export const planReturn: Planner = (world, change) => {
     ...onLine("/etc/hosts", planHostsRestore(world, change)),
     ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
     ...returnPlanners.flatMap(([line, planIn]) => onLine(line, planIn(world, change))),
+    ...onLine("restart API", planRestartsAfterReturn(world, change)),
   ];
 };
 
@@ -60,6 +61,7 @@ export function returnInBrief(steps: readonly Step[], _world: World, change: Cha
     node: `${hostsInBrief(nodes, change)}: Node Ready, schedulable, its labels`,
     files: `${hosts}: back in their lists; no restart`,
     flannel: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
+    "restart API": `${hosts}: otherwise too few etcd members are known there`,
     balancers: `${hosts}: its lines back where they stood, UP`,
   };
   return { what, on: on[what] ?? hosts };

@@ -92,6 +92,10 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     const since = machine.running[component];
     return since === undefined ? [] : [{ port: componentPorts[component], since }];
   });
+  const { modified = 0 } = machine.files[masterConfig] ?? {};
+  const apiStart = machine.running["apiserver.yaml"] ?? 0;
+  const hasUnreadEndpoints =
+    modified < apiStart && machine.keptCopies.some(({ path, at }) => path === masterConfig && at > apiStart);
   return {
     identity: identityFacts(cluster, machine),
     files: {
@@ -105,6 +109,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     etcdData: machine.etcdData !== undefined,
     ...(machine.finished && { finished: machine.finished }),
     configChanged: Math.max(...[masterConfig, masterEnv].map((path) => machine.files[path]?.modified ?? 0)),
+    ...(hasUnreadEndpoints && { apiEtcdUrls: machine.apiEndpoints.map((host) => `https://${host}:2379`) }),
     listeners: [...listeners, ...machine.otherPorts.map((port) => ({ port, since: 0 }))],
     nodeService: serviceOn(machine, nodeUnit),
     ...(etcdService && { etcdService }),

@@ -3,6 +3,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { masterFacts } from "../../providers/openshift/master/facts.ts";
+import { masterProbe } from "../../providers/openshift/master/probe.ts";
+import { apiProcessesOn } from "./returns.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { assertDoneWithoutRisks, assertMembers, assertNothingToDo, besideClients, refusedPreview } from "./members.ts";
 import { TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "./stack.ts";
@@ -54,10 +57,11 @@ test("a damaged member is refused with both ways on, and leaves by `etcd: false`
 
 test("without the key it joins again, as a new member on an empty folder, through kills", async () => {
   stack.withMember("master-0", true);
+  const apis = await apiProcessesOn(threeMasters);
   await besideClients("it joins again", threeMasters, async () => {
     // the pod is on, and its member is not added yet
     await stack.killedBy("EtcdMembership:join-member:in:kill-engine");
-    await stack.killedBy("MasterConfig:restart-master:in:kill-engine");
+    await stack.killedBy("MasterConfig:edit:after:kill-engine");
     const ran = await stack.upInBrief();
     assertSucceeded(ran);
     assert.match(ran.output, /master-0\.example\.com is in etcd again/);
@@ -66,4 +70,7 @@ test("without the key it joins again, as a new member on an empty folder, throug
   assert.notEqual((await memberIdsByHost("master-1")).get("master-0"), oldMember);
   assert.match((await runScriptOn("master-0", "cat /var/lib/etcd/member.removed-*/wal/*.wal")).output, /^damaged/);
   await assertNothingToDo(stack);
+  assert.deepEqual(await apiProcessesOn(threeMasters), apis);
+  const facts = masterFacts((await runScriptOn("master-1", masterProbe({ address: "", backupDirectory: "/" }))).output);
+  assert.equal(facts.apiEtcdUrls?.length, 2, "the probe finds the members that the running API has read");
 });

@@ -228,7 +228,7 @@ describe("alive, and interrupted a dozen times, by every kind of fault", () => {
 
   test("killed once more in the rolling restart, an answer lost before; a plain up ends it over three lost answers, and no member was removed twice", async () => {
     const killed = await stack.meeting(interruptions.restarting, () =>
-      stack.killedAt(/\[MasterConfig\] {6}master-2\.example\.com: master-restart api/),
+      stack.killedAt(/\[MasterConfig\] {6}master-2\.example\.com: restarting the API/),
     );
     assert.doesNotMatch(killed.output, /\[EtcdMembership\] \d+\/\d+ .*remove etcd member/);
     assertSucceeded(await stack.meeting(interruptions.ending, () => stack.up()));

@@ -177,7 +177,7 @@ describe("the state is lost, or old", () => {
     assertSucceeded(ran);
     assert.doesNotMatch(
       ran.output,
-      /remove etcd member|\[NodeRemoval\].*delete the Node|master-restart api|systemctl reload haproxy/,
+      /remove etcd member|\[NodeRemoval\].*delete the Node|restarting the API|systemctl reload haproxy/,
     );
     assert.deepEqual(await texts(), was);
     assert.match((await stack.up()).output, /19 unchanged/);

@@ -101,7 +101,7 @@ it("a replacement that is given up and then taken up again still removes the los
 it("a master whose rejoin was interrupted gets the next joining member in its etcd.conf", async () => {
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.putLine(m2, { etcd: false }).putLine(m3, { etcd: false }));
-  await quickUp(stack.putLine(m3), killAt("restart-master"));
+  await quickUp(stack.putLine(m3), killAt("restart-flannel"));
   assert.ok((await quickUp(stack.putLine(m2))).actions.includes("edit master-3 etcd.conf"));
   await assertNoAction(stack);
 });

@@ -32,7 +32,7 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
     const { steps } = await quickUp(start.copy());
     const lastOfEachKind = steps.filter((step, at) => steps.findLastIndex((other) => other.do === step.do) === at);
     const usual = lastOfEachKind.filter((step) =>
-      ["restart-master", "put-back", "restore-node", "delete-node"].includes(step.do),
+      ["restart-master", "join-member", "put-back", "restore-node", "delete-node"].includes(step.do),
     );
     assert.notDeepEqual(usual, []);
     for (const step of playsAll ? steps : usual) {

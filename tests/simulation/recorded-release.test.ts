@@ -44,7 +44,10 @@ for (const story of operationStories)
         recordings[`${operation} ${when}`] ?? assert.fail("not recorded");
 
       it(`${operation}: the model takes the steps that the lab took`, () => {
-        assert.deepEqual(steps, stepsInTranscript(recorded("finished").transcript));
+        const lines = recorded("finished").transcript.split("\n");
+        // that release restarted every API in a rejoin
+        const kept = lines.filter((line) => operation !== "member-in" || !line.includes('"does":"restart-master"'));
+        assert.deepEqual(steps, stepsInTranscript(kept.join("\n")));
       });
 
       it(`${operation}: a run that was killed under that release is finished`, async () => {

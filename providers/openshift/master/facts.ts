@@ -38,6 +38,9 @@ import {
   staticPodManifests,
 } from "../host/paths.ts";
 import { type CertificateFacts, certificateFacts } from "./certificates.ts";
+import { unlessRefused } from "../../text/refusal.ts";
+import { clientUrls } from "./config.ts";
+import { restartRequestedAt } from "./restart-annotation.ts";
 
 /** A process that listens on a port; `since` in seconds since the epoch, 0 when the host cannot tell. */
 interface Listener {
@@ -93,6 +96,10 @@ export interface MasterFacts {
   /** The lines of the file of finished operations; absent without any. */
   readonly finished?: readonly string[];
   readonly configChanged: number;
+  /** The etcd URLs that the running API has read, if master-config.yaml was edited since without a restart. */
+  readonly apiEtcdUrls?: readonly string[];
+  /** When a run last told the kubelet to replace the API's pod; absent if none did. */
+  readonly restartRequested?: number;
   readonly listeners: readonly Listener[];
   readonly nodeService: ServiceFacts | undefined;
   /** Absent without such a unit. */
@@ -169,6 +176,9 @@ export function masterFacts(stdout: string): MasterFacts {
   const { etcd, seen } = readEtcd(parts);
   const etcdService = readService(parts, etcdUnit);
   const finished = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
+  const configAtStart = file("config-at-start", masterPaths.masterConfig);
+  const apiEtcdUrls = configAtStart && unlessRefused(() => clientUrls(configAtStart.text));
+  const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
   return {
     identity: readIdentity(parts),
     files: filterKeys(wanted, (_key, facts) => facts !== undefined),
@@ -188,6 +198,8 @@ export function masterFacts(stdout: string): MasterFacts {
     etcdData: partWord(parts.get("etcd-data")) === "there",
     ...(finished.length > 0 && { finished }),
     configChanged: Number(partWord(parts.get("config-mtime"))) || 0,
+    ...(apiEtcdUrls && { apiEtcdUrls }),
+    ...(restartRequested > 0 && { restartRequested }),
     listeners: partLines(parts.get("started")).map((line) => ({
       port: Number(line.split(" ")[0]),
       since: Number(line.split(" ")[2]) || 0,

@@ -32,6 +32,17 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
     if [ -n "$age" ]; then echo "$port $pid $((now - age))"; else echo "$port 0 0"; fi; done; }
 `;
 
+/**
+ * An edit that restarts no API keeps the file's modification time, and so does its kept copy. The API has read the first
+ * such copy that was made after it started.
+ */
+const configAtStartShell = `config=${masterPaths.masterConfig}
+since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
+[ "\${since:-0}" = 0 ] || [ "$(stat -Lc %Z $config 2>/dev/null || echo 0)" -lt "$since" ] || {
+  copy=$(stat -c '%.9Z %.9Y %n' "$config".before-[0-9]* 2>/dev/null | sort -n |
+    awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
+  [ -z "$copy" ] || file config-at-start "$copy"; }`;
+
 /** Lines that the file of finished operations keeps. */
 export const mostFinishedLines = 1000;
 
@@ -57,7 +68,9 @@ finished() { [ ! -f ${masterPaths.finished} ] || tail -c 131072 ${masterPaths.fi
 part finished finished
 port=$(api_port)
 value api-port "$port"
-part started started 2379 "$port" 8444
+listening=$(started 2379 "$port" 8444)
+value started "$listening"
+${configAtStartShell}
 ${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
 free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
 part free free ${quote(options.backupDirectory)}

@@ -108,6 +108,8 @@ export interface Replacement {
    * not lost: it is renamed to `keepAs.~1~`, `.~2~`, …
    */
   readonly keepAs: string;
+  /** Where the new file is prepared; by default beside the old one. It must be on the same file system. */
+  readonly temporaryFolder?: string;
   /** Full paths of files to remove once the new content was read back; links and folders stay. */
   readonly remove?: readonly string[];
   /** The new file gets the old one's time of last modification. */
@@ -130,7 +132,8 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     deadline: 30,
   });
   const path = resolved.stdout.replace(/\0$/, "");
-  const temporary = posix.join(posix.dirname(path), `.${posix.basename(path)}.${randomBytes(6).toString("hex")}`);
+  const { temporaryFolder = posix.dirname(path) } = options;
+  const temporary = posix.join(temporaryFolder, `.${posix.basename(path)}.${randomBytes(6).toString("hex")}`);
   const script = replaceScript({
     path,
     temporary,

@@ -31,7 +31,7 @@ export const replaceStops = {
 export interface ReplaceScriptOptions {
   /** Resolved; no part of it a link. */
   readonly path: string;
-  /** In the same folder, so that the rename is one. */
+  /** On the same file system, so that the rename is one. */
   readonly temporary: string;
   readonly keepAs: string;
   /** sha256 of the old content, and of the new. */

@@ -3,13 +3,16 @@ import { parseArgs } from "node:util";
 import { lastCompleteBackups } from "../providers/archive/remote/stored-sets.ts";
 import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
 import { collectCertificateReport } from "../providers/certificate-expiry/look.ts";
+import { withSeenNames } from "../providers/change/host-names.ts";
 import { Session } from "../providers/lifecycle/session.ts";
+import { sharedProbes } from "../providers/lifecycle/shared-probes.ts";
 import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
 import { collectProfiles } from "../providers/master-comparison/look.ts";
 import { addressesOf } from "../providers/openshift/host/roles.ts";
 import { standingNow } from "../providers/pages/cluster-standing.ts";
 import { preflight } from "../providers/preflight/resource.ts";
+import { leavingPatterns } from "../providers/retirement-report/findings.ts";
 import { Refusal } from "../providers/text/refusal.ts";
 import { withProgress } from "../tools/say.ts";
 import {
@@ -26,14 +29,7 @@ import {
   withUsage,
 } from "./command-line.ts";
 import { diagnosisHtml, diagnosisText } from "./documents/diagnosis-page.ts";
-import {
-  type Diagnosis,
-  type RetirementAnswer,
-  answerFor,
-  hostStates,
-  noChangeOf,
-  retirementOf,
-} from "./documents/diagnosis.ts";
+import { type Diagnosis, answerFor, hostStates, noChangeOf, retirementOf } from "./documents/diagnosis.ts";
 import { driftAndCertificates } from "./documents/findings.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
@@ -62,23 +58,30 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
   const { settings } = session;
   if (Object.keys(settings.masters).length === 0) throw new Refusal("settings", "no master is declared");
   const secondsOf = await usualSeconds(session.archive);
-  const judge = async (name: string): Promise<RetirementAnswer> => {
-    const collect = () => session.look(retirementOf(name, settings), undefined, preflight.asks);
-    const { world, change } = await (isQuiet ? collect() : withProgress(`looking whether ${name} could go`, collect));
-    return answerFor(name, world, change, secondsOf);
-  };
-  const inspect = async () => {
-    const { world, change } = await session.look(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
-    const [profiles, certificates] = await Promise.all([
-      collectProfiles(session, world, addressesOf(settings.masters)),
-      collectCertificateReport(session, world),
+  const names = Object.keys(settings.masters);
+  const collect = async () => {
+    const seen = await session.look(noChangeOf(settings));
+    const searched = names.flatMap((name) =>
+      leavingPatterns(seen.world, withSeenNames(seen.world, retirementOf(name, settings))),
+    );
+    session.replaceProbes(sharedProbes(session.driver.probes, searched, seen.change));
+    const [retirements, profiles, certificates] = await Promise.all([
+      Promise.all(
+        names.map(async (name) => ({
+          name,
+          ...(await session.look(retirementOf(name, settings), undefined, preflight.asks)),
+        })),
+      ),
+      collectProfiles(session, seen.world, addressesOf(settings.masters)),
+      collectCertificateReport(session, seen.world),
     ]);
-    return { world, change, profiles, certificates };
+    const { world, change } = await session.look(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
+    return { retirements, profiles, world, change, certificates };
   };
-  const [masters, { world, change, profiles, certificates }] = await Promise.all([
-    Promise.all(Object.keys(settings.masters).map(judge)),
-    inspect(),
-  ]);
+  const { retirements, profiles, world, change, certificates } = await (isQuiet
+    ? collect()
+    : withProgress("checking the cluster", collect));
+  const masters = retirements.map((each) => answerFor(each.name, each.world, each.change, secondsOf));
   const made = new Date(session.driver.clock.now());
   const backups = await lastCompleteBackups(session.archive, Object.keys(settings.masters), made.getTime());
   return {

@@ -35,6 +35,8 @@ export interface PassOptions {
   readonly targets?: readonly string[] | undefined;
   /** Resources that run at the same time are started in the opposite order. */
   readonly reversed?: boolean | undefined;
+  /** False: `--refresh=false`. */
+  readonly refresh?: boolean | undefined;
   readonly isKilled: () => boolean;
 }
 
@@ -62,20 +64,27 @@ const transferred = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 
 const labelOf = ({ kind, inputs }: DeclaredResource): string => resourceLabel(kind, inputs);
 
-function openSession(settings: Settings, driver: Driver): { session: Session; pages: CapturedPages } {
-  const pages = new CapturedPages(settings.backup.archive);
+function openSession(
+  settings: Settings,
+  driver: Driver,
+  plansDrift: boolean,
+): { session: Session; pages: CapturedPages } {
+  const pages = new CapturedPages(settings.backup.archive, { plansDrift });
   return { session: new Session(settings, driver, { pages }), pages };
 }
 
-export async function refreshState(state: StackState, driver: Driver): Promise<StackState> {
+/** @param plansDrift it is the refresh of an `up`, and not the command `refresh` */
+export async function refreshState(state: StackState, driver: Driver, plansDrift: boolean): Promise<StackState> {
   if (state.settings === undefined) return state;
-  const { session } = openSession(state.settings, driver);
+  const { session } = openSession(state.settings, driver, plansDrift);
   const resources = { ...state.resources };
   for (const resource of declaredResources(state.settings)) {
     const stored = resources[labelOf(resource)];
     if (stored === undefined) continue;
     const provider = engineProvider(resource.kind, () => session) as Provider;
     const { props = {} } = await provider.read("id", transferred(stored.outputs));
+    // the engine compares what it has read with the old inputs, only to display the result
+    await provider.diff("id", transferred(props), transferred(stored.inputs));
     resources[labelOf(resource)] = { inputs: stored.inputs, outputs: transferred(props) };
   }
   await session.close();
@@ -154,7 +163,7 @@ export async function runPass(
   driver: Driver,
   options: PassOptions,
 ): Promise<PassResult> {
-  const { session, pages } = openSession(settings, driver);
+  const { session, pages } = openSession(settings, driver, options.refresh !== false);
   const pass = new Pass(session, state, options);
   const waves = inWaves(settings);
   for (const wave of waves) {

@@ -1,7 +1,7 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a story can inspect them. */
 import type { Judgement } from "../providers/change/judgement.ts";
 import type { Step } from "../providers/change/step.ts";
-import type { RunLog } from "../providers/lifecycle/engine-log.ts";
+import type { EngineCommand, RunLog } from "../providers/lifecycle/engine-log.ts";
 import { RunPages } from "../providers/lifecycle/run-pages.ts";
 import { formatFault } from "../providers/master-health/fault.ts";
 import type { Refusal } from "../providers/text/refusal.ts";
@@ -9,8 +9,12 @@ import type { Refusal } from "../providers/text/refusal.ts";
 class CapturedLog implements RunLog {
   readonly hasEngine = true;
   readonly showsAll = false;
-  readonly command = { diff: false, refreshes: false, terminal: false };
+  readonly command: EngineCommand;
   readonly pages: string[] = [];
+
+  constructor(command: Partial<EngineCommand>) {
+    this.command = { diff: false, refreshes: false, plansDrift: false, terminal: false, ...command };
+  }
 
   now(): void {
     // progress lines are not kept
@@ -33,8 +37,8 @@ export class CapturedPages extends RunPages {
   readonly plans = new Map<string, readonly Step[]>();
   readonly #printed: readonly string[];
 
-  constructor(archive: string) {
-    const log = new CapturedLog();
+  constructor(archive: string, command: Partial<EngineCommand> = {}) {
+    const log = new CapturedLog(command);
     super(archive, log);
     this.#printed = log.pages;
   }

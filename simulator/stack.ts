@@ -23,6 +23,8 @@ import { type ClusterShape, installCluster } from "./model/install.ts";
 export interface UpOptions {
   readonly stop?: Stop | undefined;
   readonly skipPreview?: boolean;
+  /** False: `--refresh=false`. */
+  readonly refresh?: boolean;
   /** `--target`: labels of resources. */
   readonly targets?: readonly string[] | undefined;
   /** Resources that run at the same time are started in the opposite order. */
@@ -154,6 +156,12 @@ export class Stack {
     return runPass(this.state, settings, driver, { isPreview: true, targets: ["Preflight"], isKilled: () => false });
   }
 
+  /** `pulumi refresh` */
+  async refresh(): Promise<void> {
+    const driver = simulatedDriver(this.cluster, new Interrupter(undefined, failOnEffect));
+    this.state = await refreshState(this.state, driver, false);
+  }
+
   doctor(probes?: UpOptions["probes"]): Promise<Diagnosis> {
     return this.#runCommand((session) => diagnose(session, true), probes);
   }
@@ -192,7 +200,7 @@ export class Stack {
     const interrupter = new Interrupter(options.stop, (step) => changesCluster(step) && auditor.afterEffect(step));
     const simulated = simulatedDriver(this.cluster, interrupter);
     const driver = { ...simulated, probes: { ...simulated.probes, ...options.probes?.(simulated.probes) } };
-    const state = await refreshState(this.state, driver);
+    const state = options.refresh === false ? this.state : await refreshState(this.state, driver, true);
     const pass = (isPreview: boolean): Promise<PassResult> =>
       runPass(state, settings, driver, { ...options, isPreview, isKilled: () => interrupter.isKilled });
     const shown = options.skipPreview === true ? undefined : await pass(true);

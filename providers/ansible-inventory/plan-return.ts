@@ -100,6 +100,14 @@ export function planInventoryReturn(world: World, change: Change): Step[] {
   return inventorySteps(inventory, plan, new Map(earlier), change);
 }
 
+/** The facts once the returning masters are in the inventory again. Its order decides which host holds the CAs. */
+export function withInventoryReturned(world: World, change: Change): World {
+  const { inventory } = world;
+  if (!isReachable(inventory)) return world;
+  const plan = () => planReturnAfter([], { inventory, world, change }, findOwnChanges(inventory, world, change));
+  return { ...world, inventory: { ...inventory, texts: withTexts(inventory.texts, unlessRefused(plan)?.edits ?? []) } };
+}
+
 /** Why masters cannot be put back; `read` reports it. */
 export function notesOnReturn(world: World, change: Change): string[] {
   const { inventory } = world;

@@ -34,6 +34,7 @@ export const ansibleInventory = {
     "restore-host-vars": { apply: restoreHostVars, changes: "host" },
   },
   notes: notesOnReturn,
+  renewsOutputs: "always",
   facts: (world) => {
     if (!isReachable(world.inventory)) return {};
     const groups = inventoryGroups(world.inventory.texts.read());

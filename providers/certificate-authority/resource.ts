@@ -31,6 +31,7 @@ export const certificateAuthority = {
     return { what: "hand over", on: `the certificate authorities, to ${stepHostsInBrief(steps, change)}${backup}` };
   },
   actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
+  renewsOutputs: "until a return",
   facts: (world, change, _inputs, before = {}) => {
     const { etcd: last = "" } = (before["certificateAuthorities"] ?? {}) as { readonly etcd?: string };
     const etcd = keeperOf(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");

@@ -84,6 +84,7 @@ export type ExtraFacts =
   | "budgets"
   | "storage"
   | "egress"
+  | "returnEgress"
   | "sdn"
   | "room"
   | "survey"

@@ -54,6 +54,7 @@ export const etcdMembership = {
     "set-aside-data": { apply: setAsideData, changes: "host" },
     "join-member": { apply: joinMember, patience: 60 },
   },
+  renewsOutputs: "until a return",
   facts: (world, change) => {
     const members = stayingMembers(world, change);
     const view = stayingEtcd(world, change);

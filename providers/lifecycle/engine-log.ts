@@ -1,8 +1,9 @@
 /** Messages for people go through the engine's log: it would show printed lines twice. Without it they are printed. */
-import { readFileSync, readlinkSync } from "node:fs";
+import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { type EngineLogger, connectEngineLog } from "../remote/library-internals.ts";
 import { engineAddress } from "../remote/machine/engine.ts";
 import { escapeControls } from "../text/quote.ts";
+import { isRefreshedPlan } from "./refresh-option.ts";
 
 /** Characters of one message; the engine's limit is 4 MiB. */
 const longestMessage = 1_000_000;
@@ -15,7 +16,7 @@ export class EngineLog {
 
   constructor(engine = engineAddress()) {
     this.#engine = engine;
-    this.command = engineCommand() ?? { diff: false, refreshes: false, terminal: false };
+    this.command = engineCommand() ?? { diff: false, refreshes: false, plansDrift: false, terminal: false };
   }
 
   get hasEngine(): boolean {
@@ -83,6 +84,8 @@ export interface EngineCommand {
   readonly diff: boolean;
   /** `pulumi refresh`: nothing is planned. */
   readonly refreshes: boolean;
+  /** A preview or an `up` with a refresh: that refresh queries no host, and the plan finds the drift. */
+  readonly plansDrift: boolean;
   /** The output goes to a terminal; otherwise each line of progress stays in a log. */
   readonly terminal: boolean;
 }
@@ -97,6 +100,7 @@ function engineCommand(): EngineCommand | undefined {
       return {
         diff: words.some((word) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(word)),
         refreshes: words.includes("refresh"),
+        plansDrift: isRefreshedPlan(words, process.env, readProjectFile()),
         terminal: !words.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
       };
     }
@@ -105,6 +109,10 @@ function engineCommand(): EngineCommand | undefined {
   }
   return undefined;
 }
+
+/** The engine starts a provider in the project's folder. */
+const readProjectFile = (): string =>
+  ["Pulumi.json", "Pulumi.yaml", "Pulumi.yml"].filter(existsSync).map((path) => readFileSync(path, "utf8"))[0] ?? "";
 
 const parentOf = (pid: number): number =>
   Number(

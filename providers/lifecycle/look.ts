@@ -8,7 +8,7 @@ import { lookAtHolderArchives } from "../certificate-authority/look.ts";
 import { withDeclaredNames, withSeenNames } from "../change/host-names.ts";
 import type { LookAccess } from "../change/look-access.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
-import { isAtRest, isLeftInCluster, nobodyEverLeft, usesFlannel } from "../change/planner.ts";
+import { isAtRest, isLeftInCluster, nobodyEverLeft, nobodyLeaves, usesFlannel } from "../change/planner.ts";
 import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../change/world.ts";
 import { awaitValues, filterKeys } from "../collections.ts";
 import { collectEgress, collectStorage } from "../dependents/look.ts";
@@ -26,6 +26,7 @@ import { balancerProbeOptions } from "../openshift/haproxy/probe.ts";
 import { withLeaving } from "../openshift/host/change-edits.ts";
 import {
   allWithRole,
+  hasOperation,
   hostNamesOf,
   leavingAs,
   leavingHosts,
@@ -48,10 +49,11 @@ import { runConcurrently } from "../remote/machine/concurrently.ts";
 import { expandHome } from "../remote/machine/home.ts";
 import { thisMachine } from "../remote/machine/local-host.ts";
 import { hostPatterns } from "../openshift/host/patterns.ts";
+import { leavingPatterns } from "../retirement-report/findings.ts";
 import { lookForLeftovers } from "../retirement-report/look.ts";
 import { haproxiesIn } from "../settings.ts";
 import { messageOf } from "../text/refusal.ts";
-import type { Probes } from "./probes.ts";
+import type { Probes, SearchedHost } from "./probes.ts";
 
 /** Each adds its part of the world; never throws. */
 const extras: Readonly<
@@ -66,6 +68,7 @@ const extras: Readonly<
   budgets: lookAtBudgets,
   storage: collectStorage,
   egress: collectEgress,
+  returnEgress: async (_session, _world, change, collect) => (hasOperation(change, "return") ? collect("egress") : {}),
   sdn: collectSdn,
   room: lookAtRoom,
   survey: surveyMembers,
@@ -96,11 +99,12 @@ const nodesAtOnce = 20;
  * The facts that a step may outdate: those of its own `host`, of the `cluster` as its API tells them, of all `members`
  * (masters and hosts of etcd, without load balancers, cluster and inventory), or everything.
  */
-export type ChangedFacts = "nothing" | "host" | "cluster" | "host and cluster" | "members" | "everything";
+export type ChangedFacts =
+  "nothing" | "host" | "cluster" | "host and cluster" | "host, cluster and balancers" | "members" | "everything";
 
 /** Where cached facts come from; `several`: they are made of others, or come from several hosts. */
 interface FactsSource {
-  readonly of: "member" | "other host" | "cluster" | "several";
+  readonly of: "member" | "balancer" | "inventory" | "cluster" | "several";
   readonly host?: string;
 }
 
@@ -111,7 +115,8 @@ const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "s
 
 function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
   if (changes === "everything" || of === "several") return true;
-  if (of === "cluster") return changes === "cluster" || changes === "host and cluster";
+  if (of === "cluster") return changes.includes("cluster");
+  if (of === "balancer" && changes === "host, cluster and balancers") return true;
   return changes === "members" ? of === "member" : changes !== "cluster" && host === stepHost;
 }
 
@@ -265,7 +270,7 @@ export class CachedLooks {
       askAtApiPort(entry, change, (api) => {
         const probe = balancerProbeOptions(entry, change, api);
         const ask = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
-        return this.#fresh(`${name} ${JSON.stringify(probe)}`, ask, { of: "other host", host: name });
+        return this.#fresh(`${name} ${JSON.stringify(probe)}`, ask, { of: "balancer", host: name });
       }),
     );
   }
@@ -277,31 +282,37 @@ export class CachedLooks {
   async #nodesFor(
     change: Change,
     asks: readonly ExtraFacts[],
-    observed: Promise<Pick<World, "hosts">>,
+    observed: Promise<Omit<World, "nodes">>,
   ): Promise<World["nodes"]> {
     const matter =
       asks.includes("allNodes") ||
       asks.includes("undeclared") ||
       !isAtRest(change) ||
       (!nobodyEverLeft(change) && usesFlannel(await observed));
-    return matter ? this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness) : {};
+    if (!matter) return {};
+    // the search for the leaving hosts is part of the same command, and needs the names that they report
+    const world = nobodyLeaves(change) ? undefined : { ...(await observed), nodes: {} };
+    const retiring = world ? leavingPatterns(world, withLeavingNodes(withSeenNames(world, change))) : [];
+    return this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness, retiring);
   }
 
   /** Looks at nodes are queued, so that each reuses the facts of the one before. */
-  #nodes(within: number): Promise<World["nodes"]> {
-    const looked = this.#lookAtNodes.then(() => this.#askNodes(within));
+  #nodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
+    const looked = this.#lookAtNodes.then(() => this.#askNodes(within, retiring));
     this.#lookAtNodes = looked;
     return looked;
   }
 
   /** @param within seconds for which a node's facts are reused */
-  async #askNodes(within: number): Promise<World["nodes"]> {
+  async #askNodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
     const since = this.#now() - within * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
     const old = hosts.filter(([name]) => (this.#nodesSeen.get(name)?.at ?? -Infinity) <= since);
     await runConcurrently(old, nodesAtOnce, async ([name, { address }]) => {
       const at = this.#now();
-      this.#nodesSeen.set(name, { at, facts: await this.#probes.node(this.#session.host(name, address)) });
+      const host = this.#session.host(name, address);
+      const facts = await (retiring.length === 0 ? this.#probes.node(host) : this.#probes.searchedNode(host, retiring));
+      this.#nodesSeen.set(name, { at, facts });
     });
     return Object.fromEntries(
       hosts.map(([name]) => [name, this.#nodesSeen.get(name)?.facts ?? { unreachable: "it was not looked at" }]),
@@ -310,7 +321,7 @@ export class CachedLooks {
 
   #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
     const { host = thisMachine.name } = this.#session.settings.inventory;
-    return this.#fresh(`inventory ${hostsAsKey(change)}`, () => this.#askInventory(change), { of: "other host", host });
+    return this.#fresh(`inventory ${hostsAsKey(change)}`, () => this.#askInventory(change), { of: "inventory", host });
   }
 
   async #askInventory(change: Change): Promise<InventoryFacts | Unreachable> {

@@ -1,11 +1,12 @@
 /**
  * The life that all resources share: check plans and shows, diff compares, create and update look → plan → apply →
- * prove, read looks, delete forgets. A failed update leaves `pending` steps in the state; `read` keeps them and adds
- * what the hosts show undone; `diff` answers "changed" while there are any.
+ * prove, delete forgets. A failed update leaves `pending` steps in the state, and `diff` answers "changed" while there
+ * are any. `read` adds the drift to them, unless a plan follows that finds it with its own query.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { changeBasis, removalPlansFor, resourceChain } from "../chain.ts";
 import { changeToPlan } from "../change/declared-hosts.ts";
+import { withSeenNames } from "../change/host-names.ts";
 import { joinJudgements, type Judgement } from "../change/judgement.ts";
 import { isAtRest } from "../change/planner.ts";
 import { driftOfStep, renderSteps, stepLabel } from "../change/show.ts";
@@ -28,7 +29,7 @@ import { refusalPage } from "../pages/refusal-page.ts";
 import { noDecision } from "../preflight/decision.ts";
 import { withoutForeignMachines } from "../preflight/reaching-the-hosts/foreign-machines.ts";
 import { escapeControls } from "../text/quote.ts";
-import { manualLineOf, messageOf, Refusal, refusalTexts } from "../text/refusal.ts";
+import { manualLineOf, messageOf, Refusal, refusalTexts, unlessRefused } from "../text/refusal.ts";
 import { type PlannedSteps, type StepProgress, clusterAfterFailure, isSkipped } from "./apply-carry-out.ts";
 import { carryOutOrReadBack } from "./apply-read-back.ts";
 import { refusalsOfChangedFiles } from "./approval.ts";
@@ -128,7 +129,8 @@ export class Lifecycle {
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
       // a later resource has undone this one's work: a blocked drain puts server lines back
       const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(changeToPlan(kind, change));
-      if (again && steps.length > 0) inputs["due"] = steps.map(stepLabel);
+      const hasDrift = kind.always !== true && !this.#isDue(olds, inputs) && this.#pages.log.command.plansDrift;
+      if ((again || hasDrift) && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       if (this.#isLast) {
         const before = this.#hostsBefore(olds, inputs);
         if (preview === true) {
@@ -271,16 +273,39 @@ export class Lifecycle {
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = textListIn(olds["pending"]);
     const [before, now] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
-    const back = listOperations(now).flatMap(({ name, operation }) =>
-      isReturn(operation) && operation.state === "open" ? [name] : [],
-    );
     // what a reversed operation has left undone will never be done
-    const isReversed = back.length > 0 || hasReplacedOperation(before, now);
+    const isReversed = openReturnsIn(now).length > 0 || hasReplacedOperation(before, now);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
-    // what an empty machine has lost comes back with this change
-    const notes = textListIn(olds["notes"]).filter((note) => !back.some((name) => note.startsWith(`${name} `)));
-    for (const note of notes) this.#pages.note(note);
+    this.#showNotes(textListIn(olds["notes"]), now);
     return this.#changed(olds, news) || pending.length > 0 || textListIn(news["due"]).length > 0;
+  }
+
+  /**
+   * In place of a refresh, shows the drift that no update repairs, and compares the outputs with the hosts. The facts
+   * are those of the check.
+   */
+  async hasOutdatedOutputs(olds: Outputs, news: Inputs): Promise<boolean> {
+    const kind = this.#kind;
+    if (!this.#pages.log.command.plansDrift || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
+    // the engine also calls diff during the refresh, before any check
+    if (!this.#session().learnt.checked.includes(this.#label(news))) return false;
+    const isUpdated = this.differs(olds, news);
+    if (isUpdated && !this.#pages.previews) return false;
+    const { world, change } = await this.#look(this.#changeOf(storedLedger(kind, news), news));
+    const last = storedLedger(kind, olds);
+    const before = isAtRest(change) ? change : withSeenNames(world, this.#changeOf(withNothingOpen(last), olds));
+    const notes = this.#pages.previews ? unlessRefused(() => kind.notes?.(world, before, olds)) : [];
+    this.#showNotes(notes ?? [], storedLedger(kind, news));
+    const renews = kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
+    if (!renews || isUpdated || !isAtRest(change) || unreachableIn(world).length > 0) return false;
+    const facts = Object.entries(await this.#facts(world, change, news, olds));
+    return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
+  }
+
+  /** What an empty machine has lost comes back with its return. */
+  #showNotes(notes: readonly string[], ledger: Ledger): void {
+    const back = openReturnsIn(ledger);
+    for (const note of notes) if (!back.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
   }
 
   /** look → plan → apply → prove. What is already so is not done again. */
@@ -410,6 +435,7 @@ export class Lifecycle {
     try {
       const kind = this.#kind;
       const session = this.#session();
+      if (this.#pages.log.command.plansDrift) return await withKeptFilesChecked(kind, props, session.driver.probes);
       // who left is remembered, and nothing is planned for it
       const wanted = this.#changeOf(withNothingOpen(storedLedger(kind, props)), props);
       const asks = kind.judge === undefined ? (kind.asks ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
@@ -423,9 +449,7 @@ export class Lifecycle {
       for (const [host, why] of Object.entries(textMapIn(props["left"])))
         this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${why}`);
       if (this.#isLast) await this.#pages.showDrift();
-      const unreachable = [...Object.entries(world.hosts), ...Object.entries(world.balancers)].flatMap(
-        ([name, facts]) => ("unreachable" in facts ? [`${name}: ${facts.unreachable}`] : []),
-      );
+      const unreachable = unreachableIn(world);
       const facts = unreachable.length > 0 ? {} : await this.#facts(world, change, props, props);
       const carried = kind.carry?.(world, change, props, props) ?? {};
       return {
@@ -450,6 +474,23 @@ const hasUnrecordedEnd = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
     ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustStartNothing(operation),
   );
+
+const openReturnsIn = (ledger: Ledger): string[] =>
+  listOperations(ledger).flatMap(({ name, operation }) =>
+    isReturn(operation) && operation.state === "open" ? [name] : [],
+  );
+
+const unreachableIn = ({ hosts, balancers }: World): string[] =>
+  [...Object.entries(hosts), ...Object.entries(balancers)].flatMap(([name, facts]) =>
+    "unreachable" in facts ? [`${name}: ${facts.unreachable}`] : [],
+  );
+
+/** The part of a refresh that needs no host. */
+async function withKeptFilesChecked(kind: ResourceKind, props: Outputs, probes: LocalProbes): Promise<Outputs> {
+  const { superseded, lost } = await keptFilesOf(kind, props, probes);
+  const pending = [...new Set([...textListIn(props["pending"]), ...lost])];
+  return { ...filterKeys(props, (key) => key !== "notes"), ...superseded, pending };
+}
 
 function hasReplacedOperation(before: Ledger, now: Ledger): boolean {
   const ids = new Set(listOperations(now).map(({ operation }) => operation.id));

@@ -46,6 +46,8 @@ export interface HostProbes {
   /** A master, an etcd host, or a node that is being retired. */
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
+  /** `node` and `hostLeftovers` in one command. */
+  searchedNode(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<SearchedNode | Unreachable>;
   /** @param api set if `probe.api` is neither the configured endpoint nor the usual one */
   balancer(host: RemoteHost, probe: BalancerProbe, api?: string): Promise<BalancerFacts | Unreachable>;
   /** The newest copy that an earlier run kept of each of these files on a load balancer. */
@@ -80,6 +82,10 @@ export interface HostProbes {
 export interface SearchedHost {
   readonly name: string;
   readonly words: HostPatterns;
+}
+
+export interface SearchedNode extends NodeFacts {
+  readonly search: { readonly retiring: readonly SearchedHost[]; readonly found: HostLeftovers };
 }
 
 /** Facts about the cluster, queried through one host. */

@@ -5,7 +5,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { resourceChain } from "../chain.ts";
 import { settingsFrom } from "../settings.ts";
-import { Refusal } from "../text/refusal.ts";
+import { Refusal, unlessRefused } from "../text/refusal.ts";
 import { checkedKeys } from "./outcome.ts";
 import { Lifecycle } from "./plan-apply-resume.ts";
 import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
@@ -73,8 +73,12 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
         ...(failures === undefined ? {} : { failures }),
       };
     },
-    diff: (_id, olds: Outputs, news: Inputs) =>
-      Promise.resolve({ changes: provider.differs(unhideProperties(olds), unhideProperties(news)) }),
+    diff: async (_id, stored: Outputs, checked: Inputs) => {
+      const [olds, news] = [unhideProperties(stored), unhideProperties(checked)];
+      if (await provider.hasOutdatedOutputs(olds, news)) return { changes: true };
+      // An unreadable state is refused by the check. It must not fail the refresh that precedes `destroy`.
+      return { changes: unlessRefused(() => provider.differs(olds, news)) ?? true };
+    },
     create: async (inputs: Inputs) => ({
       id: kind.type.toLowerCase(),
       outs: await carriedOut(inputs, {}),

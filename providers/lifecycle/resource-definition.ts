@@ -67,6 +67,8 @@ export interface ResourceKind {
   learns?(inputs: Inputs, learnt: LearntFacts): Partial<LearntFacts>;
   /** Facts for the outputs; undefined facts keep their last known value. */
   facts?(world: World, change: Change, inputs: Inputs, before?: Outputs): Outputs;
+  /** Its facts are outputs of the stack, which an idle `up` renews. After a return, MasterReturn has those of earlier resources. */
+  readonly renewsOutputs?: "always" | "until a return";
   /** What the records of the steps become among the outputs. `back`: masters that are retired no more. */
   remember?(records: readonly { step: Step; record: object }[], before: Outputs, back?: readonly string[]): Outputs;
   /** Its outputs that name files, with later files in place of those that are gone or altered. */

@@ -76,7 +76,7 @@ export interface SessionOptions {
 
 export class Session {
   readonly settings: Settings;
-  readonly driver: Driver;
+  #driver: Driver;
   readonly connections: HostConnections;
   readonly record: AuditRecord;
   readonly pages: RunPages;
@@ -107,7 +107,7 @@ export class Session {
 
   constructor(settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.settings = settings;
-    this.driver = driver;
+    this.#driver = driver;
     this.#only = only;
     const began = new Date(driver.clock.now()).toISOString().replaceAll(/[-:]/g, "");
     this.run = `${began.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
@@ -119,6 +119,15 @@ export class Session {
     armFaults(settings.lab);
     this.#engineWatch = this.#watchEngine();
     this.connections = driver.connect(settings.ssh, say);
+  }
+
+  get driver(): Driver {
+    return this.#driver;
+  }
+
+  /** Facts that are collected from now on come from these probes. */
+  replaceProbes(probes: Partial<Probes>): void {
+    this.#driver = { ...this.#driver, probes: { ...this.#driver.probes, ...probes } };
   }
 
   get learnt(): LearntFacts {

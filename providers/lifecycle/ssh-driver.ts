@@ -39,7 +39,7 @@ import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
 import { Connections } from "../remote/ssh/connections.ts";
 import { probeCredentials } from "../retirement-report/look-credentials.ts";
-import { probeClusterLeftovers, probeHostLeftovers } from "../retirement-report/look.ts";
+import { probeClusterLeftovers, probeHostLeftovers, probeSearchedNode } from "../retirement-report/look.ts";
 import { messageOf } from "../text/refusal.ts";
 import type { ProbeContext, Probes } from "./probes.ts";
 import type { Driver } from "./session.ts";
@@ -61,6 +61,7 @@ const probes: Probes = {
   master: (host, backupDirectory) =>
     runProbe(host, masterProbe({ address: host.address, backupDirectory }), masterFacts),
   node: (host) => runProbe(host, nodeProbe(), nodeFacts),
+  searchedNode: probeSearchedNode,
   balancer: (host, probe, api) =>
     runProbe(host, balancerProbe(probe), (stdout) => balancerFacts(stdout, probe.config, api)),
   keptBalancerFiles: probeKeptFiles,

@@ -64,6 +64,7 @@ export const loadBalancerPool = {
   }),
   learns: (inputs, { lines }) => ({ lines: { ...lines, [balancerIn(inputs)]: knownLinesIn(inputs) } }),
   notes: (world, change, outputs) => unrestorableLines(world, change, balancerIn(outputs), knownLinesIn(outputs)),
+  renewsOutputs: "until a return",
   facts: (world, _change, inputs) => {
     const facts = world.balancers[balancerIn(inputs)];
     if (!isReachable(facts) || facts.config.files.length === 0) return {};

@@ -33,7 +33,14 @@ export const masterConfig = {
     };
   },
   removals: () => [{ from: "the cluster", plan: planMasterConfig }],
-  actions: { "restart-master": { apply: restartMaster, unproved: apiNotServing, patience: 90 } },
+  actions: {
+    "restart-master": {
+      apply: restartMaster,
+      unproved: apiNotServing,
+      patience: 90,
+      changes: "host, cluster and balancers",
+    },
+  },
 } satisfies ResourceKind;
 
 /** While a master that leaves leads the controllers, nobody knows who will after it. */

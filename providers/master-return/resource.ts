@@ -1,13 +1,16 @@
 /**
  * Brings a master back, on its old machine or on an empty one, or turns a half-finished retirement round. The chain has
  * the order of leaving, so the resources before plan nothing for such a master, and this one does all but the
- * inventory. It deletes no file but the SDN's stale CNI file, and restarts no API; delete forgets.
+ * inventory. It deletes no file but the SDN's stale CNI file, and restarts an API only if that would know too few
+ * etcd members; delete forgets.
  */
+import { withInventoryReturned } from "../ansible-inventory/plan-return.ts";
 import { certificateAuthority } from "../certificate-authority/resource.ts";
+import { isAtRest } from "../change/planner.ts";
 import { afterReturn } from "../change/returns.ts";
 import { mapValues } from "../collections.ts";
 import { etcdMembership } from "../etcd-membership/resource.ts";
-import type { ResourceKind } from "../lifecycle/resource-definition.ts";
+import type { Outputs, ResourceKind } from "../lifecycle/resource-definition.ts";
 import { loadBalancerPool } from "../load-balancer-pool/resource.ts";
 import { hasOperation } from "../openshift/host/change-hosts.ts";
 import { serviceEndpoints } from "../service-endpoints/resource.ts";
@@ -21,7 +24,7 @@ export const masterReturn = {
   name: "return",
   outputs: ["afterwards"],
   list: "masters",
-  asks: ["forReturn", "hostsRestore", "egress"],
+  asks: ["forReturn", "hostsRestore", "returnEgress"],
   plan: planReturn,
   brief: returnInBrief,
   actions: {
@@ -33,13 +36,18 @@ export const masterReturn = {
     "enable-manifest": { apply: enableManifest, patience: 90 },
     "restore-node": { apply: restoreNode },
   },
+  renewsOutputs: "always",
   // the earlier resources wrote their outputs before the master was back
-  facts: (world, change) => {
-    if (!hasOperation(change, "return")) return { afterwards: {} };
+  facts: (world, change, _inputs, before = {}) => {
+    // they are kept up to date here until an operation updates the earlier resources
+    const last = (before["afterwards"] ?? {}) as Outputs;
+    if (!hasOperation(change, "return") && (!isAtRest(change) || Object.keys(last).length === 0))
+      return { afterwards: {} };
     const after = afterReturn(change);
     return {
       afterwards: {
-        ...certificateAuthority.facts(world, after, {}),
+        ...last,
+        ...certificateAuthority.facts(withInventoryReturned(world, change), after, last),
         ...etcdMembership.facts(world, after),
         ...serviceEndpoints.facts(world),
         pools: mapValues(

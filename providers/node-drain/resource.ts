@@ -31,8 +31,8 @@ export const nodeDrain = {
     cordon: { apply: cordonNode, changes: "cluster" },
     "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
     drain: { apply: drainNode, changes: "cluster" },
-    "drain-node": { apply: drainNode },
-    scale: { apply: scaleWorkload },
+    "drain-node": { apply: drainNode, changes: "cluster" },
+    scale: { apply: scaleWorkload, changes: "cluster" },
   },
 } satisfies ResourceKind;
 

@@ -3,14 +3,18 @@ import { type LookAccess, factsInAnyRole, probeHosts } from "../change/look-acce
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Change, World } from "../change/world.ts";
 import { filterKeys } from "../collections.ts";
-import type { Probes, SearchedHost } from "../lifecycle/probes.ts";
+import type { Probes, SearchedHost, SearchedNode } from "../lifecycle/probes.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../openshift/host/change-hosts.ts";
 import { type HostAddresses, isReachable } from "../openshift/host/facts.ts";
+import { largestFile } from "../openshift/host/framed-answers.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
+import { nodeFacts } from "../openshift/master/facts.ts";
+import { nodeProbe } from "../openshift/master/probe.ts";
 import { askHost } from "../remote/host/host.ts";
+import { sh } from "../text/quote.ts";
 import { leavingPatterns } from "./findings.ts";
 import { clusterLeftovers, clusterLeftoversScript } from "./leftovers/cluster.ts";
-import { type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host-files.ts";
+import { type HostLeftovers, type Leftovers, hostLeftovers, hostLeftoversScript } from "./leftovers/host-files.ts";
 import type { HostPatterns } from "../openshift/host/patterns.ts";
 
 /** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
@@ -32,13 +36,21 @@ export async function searchForLeftovers(
   if (looked.length === 0) return {};
   // a leaving master that stays as a load balancer keeps its own files for a return
   const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
-  const answers = probeHosts(session, world, searched, async (host, name) =>
-    factsInAnyRole(world, name) === undefined
-      ? { unreachable: "it was not looked at" }
-      : session.driver.probes.hostLeftovers(host, looked),
-  );
+  const answers = probeHosts(session, world, searched, async (host, name) => {
+    const facts = factsInAnyRole(world, name);
+    if (facts === undefined) return { unreachable: "it was not looked at" };
+    return earlierSearch(facts, looked) ?? session.driver.probes.hostLeftovers(host, looked);
+  });
   const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, looked)]);
   return { leftovers: { hosts, cluster } };
+}
+
+/** A node's facts may include this search already. */
+function earlierSearch(
+  { search }: Partial<SearchedNode>,
+  retiring: readonly SearchedHost[],
+): HostLeftovers | undefined {
+  return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
 }
 
 const looking = (deadline: number) => ({
@@ -54,6 +66,16 @@ export const probeHostLeftovers: Probes["hostLeftovers"] = (host, retiring) =>
   askHost(host, hostLeftoversScript(patternsOf(retiring)), looking(30), (stdout) =>
     hostLeftovers(stdout, namesOf(retiring)),
   );
+
+const betweenAnswers = "-- leftovers --";
+
+export const probeSearchedNode: Probes["searchedNode"] = (host, retiring) => {
+  const script = [nodeProbe(), sh`echo ${betweenAnswers}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
+  return askHost(host, script, { ...looking(90), limit: 8 * largestFile }, (stdout) => {
+    const [facts = "", found = ""] = stdout.split(`\n${betweenAnswers}\n`);
+    return { ...nodeFacts(facts), search: { retiring, found: hostLeftovers(found, namesOf(retiring)) } };
+  });
+};
 
 export const probeClusterLeftovers: Probes["clusterLeftovers"] = (host, retiring) =>
   askHost(host, clusterLeftoversScript(patternsOf(retiring)), looking(90), (stdout) =>

@@ -21,6 +21,7 @@ export const serviceEndpoints = {
   }),
   removals: () => [{ from: "the cluster", plan: planEndpoints }],
   actions: { "await-endpoints": { apply: awaitEndpoints, changes: "cluster" } },
+  renewsOutputs: "until a return",
   facts: (world) => {
     if (!isReachable(world.cluster) || world.cluster.unknown.length > 0) return {};
     const { addresses, ports } = world.cluster.endpoints;

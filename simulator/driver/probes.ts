@@ -89,6 +89,11 @@ export function credentialFactsOn({ files }: Machine, table: readonly Credential
 const hostProbes = (cluster: Cluster): HostProbes => ({
   master: (host) => onHost(cluster, host, (machine) => masterFactsOf(cluster, machine)),
   node: (host) => onHost(cluster, host, (machine) => nodeFactsOf(cluster, machine)),
+  searchedNode: (host, retiring) =>
+    onHost(cluster, host, (machine) => ({
+      ...nodeFactsOf(cluster, machine),
+      search: { retiring, found: { named: mentionsOn(machine, retiring), unread: [], cut: "" } },
+    })),
   balancer: (host) => onHost(cluster, host, (machine) => balancerFactsOf(cluster, machine)),
   keptBalancerFiles: ({ address }, paths) => {
     const copies = reachableAt(cluster, address)?.keptCopies ?? [];

@@ -3,10 +3,15 @@
  * says why while there is still time to mend it.
  */
 import assert from "node:assert/strict";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { before, test } from "node:test";
+import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
+import { timingsVariable } from "../../providers/remote/machine/timings.ts";
 import { giveLeasesTo } from "./control-plane.ts";
-import { type PulumiRun, TestStack, runScriptOn } from "./stack.ts";
+import { assertNothingToDo } from "./members.ts";
+import { type PulumiRun, TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
 
 const runOc = (words: string) => runScriptOn("master-0", `KUBECONFIG=/etc/origin/master/admin.kubeconfig oc ${words}`);
 /** What an API needs to start, and does not miss while it runs. */
@@ -29,6 +34,13 @@ before(async () => {
   const adopted = await stack.up();
   assert.equal(adopted.code, 0, adopted.output.slice(-4000));
   stack.drop("master-3");
+});
+
+test("under the real engine, a preview queries the leaving master once, and not in the refresh too", async () => {
+  const path = join(workFolder, "timings-api-restart.jsonl");
+  rmSync(path, { force: true });
+  assertSucceeded(await stack.with({ [timingsVariable]: path }, () => stack.previewInBrief()));
+  assert.equal(readFileSync(path, "utf8").match(/master-3\.example\.com: asking for the state/g)?.length, 1);
 });
 
 test("an API that does not come back says why on a line that stays; once that is mended, the run goes on by itself", async () => {
@@ -58,4 +70,25 @@ test("… the master whose controllers lead was the last, and theirs alone ended
       now.get(`master-controllers-${name}.example.com`),
       startTimes.get(`master-controllers-${name}.example.com`),
     );
+});
+
+test("… each API is a new pod, and the manifests' folder has no other file", async () => {
+  assert.equal((await restarts()).get("master-api-master-2.example.com"), "0");
+  const { output } = await runScriptOn("master-2", "cd /etc/origin/node/pods; ls -A; grep -c restarted apiserver.yaml");
+  assert.equal(output, "apiserver.yaml\ncontroller.yaml\netcd.yaml\n1\n");
+});
+
+test("a manifest that cannot be replaced stays as it is, and master-restart restarts that API", async () => {
+  const manifest = "/etc/origin/node/pods/apiserver.yaml";
+  const read = async (): Promise<string> => (await runScriptOn("master-2", `cat ${manifest}`)).output;
+  const text = await read();
+  await runScriptOn("master-2", `mount --bind ${manifest} ${manifest}; touch /etc/origin/master/master-config.yaml`);
+  const again = await stack.upInBrief();
+  assert.equal(again.code, 0, again.output.slice(-6000));
+  assert.match(
+    again.output.replaceAll(/\s+/g, " "),
+    /could not be edited .* so its API was restarted with master-restart/,
+  );
+  assert.equal(await read(), text);
+  await assertNothingToDo(stack);
 });

@@ -191,7 +191,7 @@ describe("a node's retirement has an end", () => {
     const successor = stack.waitDays(365).cluster.addMachine(infra1, site.infra(1).address);
     editHaproxies(cluster, (text) => text + backendText("again", [successor], 80));
     listInInventory(cluster, "nodes", infra1);
-    await assertNoUpdate(stack);
+    assert.deepEqual((await quickUp(stack)).steps, []);
     installNode(cluster, successor);
     assert.deepEqual((await quickUp(stack)).steps, []);
   });

@@ -1,0 +1,34 @@
+/** Whether the engine refreshes the state before it plans. It does not tell a provider, so this follows its rules. */
+import { parse } from "yaml";
+import { z } from "zod";
+
+const projectSchema = z.object({ options: z.object({ refresh: z.literal("always") }) });
+
+function alwaysRefreshes(projectFile: string): boolean {
+  try {
+    return projectSchema.safeParse(parse(projectFile, { logLevel: "silent" })).success;
+  } catch {
+    return false;
+  }
+}
+
+/** With these options, a resource that is updated only to renew its outputs would make the run fail. */
+const strictOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
+
+/**
+ * In doubt the answer is false: the refresh then queries the hosts itself, which only takes longer.
+ * @param words the arguments of `pulumi`
+ * @param projectFile the text of Pulumi.yaml
+ */
+export function isRefreshedPlan(
+  words: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+  projectFile: string,
+): boolean {
+  const plans = words.some((word) => ["up", "update", "preview", "pre"].includes(word));
+  if (!plans || words.includes("refresh") || words.includes("destroy")) return false;
+  if (words.some((word) => strictOption.test(word)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
+  const flag = words.findLast((word) => /^(?:--refresh|-r)(?:=|$)/.test(word));
+  const value = flag === undefined ? environment["PULUMI_OPTION_REFRESH"] : (flag.split("=")[1] ?? "true");
+  return value === undefined || value === "" ? alwaysRefreshes(projectFile) : /^(?:1|t|true)$/i.test(value);
+}

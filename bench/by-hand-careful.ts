@@ -72,7 +72,8 @@ function switchServer(balancer: string, host: string, state: "drain" | "ready"):
 const onEveryBalancer = (script: (balancer: string) => string): Promise<unknown> =>
   Promise.all(balancers.map((balancer) => runOnHost(balancer, script(balancer))));
 
-const holdersScript = `${ocCommand} get configmaps,endpoints,leases -n kube-system -o json | grep holderIdentity`;
+/** 3.11 has no Lease objects, and `oc` prints nothing at all if one of the kinds is unknown. */
+const holdersScript = `{ ${ocCommand} get configmaps,endpoints,leases -n kube-system -o json 2>/dev/null || ${ocCommand} get configmaps,endpoints -n kube-system -o json; } | grep holderIdentity`;
 
 /** @param masters how many there are before */
 export function carefulSteps(masters: number): ManualSteps {

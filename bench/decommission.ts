@@ -7,7 +7,9 @@
  * that much is in etcd; `--programs` as for `lab up`; `--alone` leaves the scripts out. Prints each step's seconds, the
  * failed requests, our preview, memory and where our seconds went, both ratios, and the floors: the starts of the APIs
  * that stay, which may not overlap, and what the engine (empty-stack.ts) and the look for a plan add to a script.
- * Wanted: no request of ours lost.
+ * It also times `doctor`, and the retirement of a second master right after the first.
+ * Wanted: no request of ours lost; a preview in 9 s, and `doctor` in 1.3 times a preview; a retirement in 1.25 times the
+ * careful script, and the second in 1.1 times the first.
  */
 import { randomBytes } from "node:crypto";
 import { globSync, readFileSync, rmSync } from "node:fs";
@@ -148,6 +150,9 @@ async function measureWithClients(work: () => Promise<Measured["steps"]>): Promi
 interface MeasuredProgram extends Measured {
   readonly spent: SecondsSpent;
   readonly preview: SecondsSpent & { readonly seconds: number };
+  readonly doctorSeconds: number;
+  /** The retirement of another master, right afterwards. */
+  readonly second: Measured;
   /** Seconds of an empty stack, on the same lab without clients. */
   readonly empty: { readonly preview: number; readonly up: number };
 }
@@ -165,6 +170,10 @@ async function timedRun(
   return { seconds: ran.took, ...secondsSpentIn(path, ran.took) };
 }
 
+async function requireMembers(count: number): Promise<void> {
+  if ((await memberIdsOn("master-0")).length !== count) throw new Error("a member of etcd too many, or too few");
+}
+
 async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   const { masters } = lab;
   await beginLab(lab);
@@ -173,17 +182,24 @@ async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   stack.edit((text) => text.replaceAll(/, drain: \d+/g, ""));
   if (masters % 2 === 1) stack.acknowledge("even-members");
   assertSucceeded(await stack.up());
+  const doctor = await stack.own("doctor");
+  assertSucceeded(doctor);
   stack.drop(`master-${masters - 1}`);
   const preview = await timedRun(stack, "preview", () => stack.previewInBrief());
   // a LoadBalancerPool for each of the lab's two
-  const emptyStack = await createEmptyStack(resourceChain.length + 1);
+  const emptyStack = await createEmptyStack(resourceChain.filter((kind) => !("isEnabled" in kind)).length + 1);
   const empty = { preview: await emptyStack.preview(), up: await emptyStack.up() };
   let spent: SecondsSpent = preview;
   const measured = await measureWithClients(async () => {
     spent = await timedRun(stack, "up", () => stack.upInBrief());
     return spent.byStep;
   });
-  return { ...measured, spent, preview, empty };
+  await requireMembers(masters - 1);
+  stack.drop(`master-${masters - 2}`).acknowledge("even-members", "below-three-masters");
+  const second = await measureWithClients(
+    async () => (await timedRun(stack, "second", () => stack.upInBrief())).byStep,
+  );
+  return { ...measured, spent, preview, empty, doctorSeconds: doctor.took, second };
 }
 
 async function measureScript(lab: Lab, script: (masters: number) => ManualSteps): Promise<Measured> {
@@ -199,17 +215,13 @@ async function measureScript(lab: Lab, script: (masters: number) => ManualSteps)
   });
 }
 
-/** Prints it, and proves that the member is gone. */
-async function tellMeasured<M extends Measured>(name: string, { masters }: Lab, measuring: Promise<M>): Promise<M> {
-  const measured = await measuring;
+function printMeasured(name: string, measured: Measured): void {
   const { seconds, steps, clients } = measured;
   showProgress(
     `${name}: ${seconds.toFixed(0)} s; ${[...steps].map(([step, took]) => `${step} ${took.toFixed(1)}`).join(", ")}`,
   );
   showProgress(`${name}: ${loadInWords(clients)}`);
   for (const message of clients.failed.slice(0, 5)) showProgress(`  ${message}`);
-  if ((await memberIdsOn("master-0")).length !== masters - 1) throw new Error("a member of etcd too many, or too few");
-  return measured;
 }
 
 const spentInWords = ({ steps, looks, engine }: Pick<SecondsSpent, "steps" | "looks" | "engine">): string =>
@@ -223,12 +235,19 @@ interface Round {
 }
 
 async function measureRound(round: number, lab: Lab, isAlone: boolean): Promise<Round> {
-  const byScript = (name: string, script: (masters: number) => ManualSteps): Promise<Measured> =>
-    tellMeasured(`${round}: ${name} script`, lab, measureScript(lab, script));
+  const byScript = async (name: string, script: (masters: number) => ManualSteps): Promise<Measured> => {
+    const measured = await measureScript(lab, script);
+    printMeasured(`${round}: ${name} script`, measured);
+    await requireMembers(lab.masters - 1);
+    return measured;
+  };
   const quick = isAlone || round > 1 ? undefined : await byScript("quick", quickSteps);
   const careful = isAlone ? undefined : await byScript("careful", carefulSteps);
   const memory = watchProviders();
-  const up = await tellMeasured(`${round}: pulumi up`, lab, measureProgram(lab));
+  const up = await measureProgram(lab);
+  printMeasured(`${round}: pulumi up`, up);
+  printMeasured(`${round}: a second retirement`, up.second);
+  showProgress(`${round}: doctor: ${up.doctorSeconds.toFixed(1)} s`);
   showProgress(`${round}: pulumi up: ${spentInWords(up.spent)}; at most ${memory().toFixed(0)} MiB of memory`);
   showProgress(`${round}: pulumi preview: ${up.preview.seconds.toFixed(1)} s; ${spentInWords(up.preview)}`);
   showProgress(`${round}: empty stack: preview ${up.empty.preview.toFixed(1)} s, up ${up.empty.up.toFixed(1)} s`);
@@ -252,7 +271,10 @@ function printMedians(rounds: readonly Round[]): void {
   const spent = (part: "steps" | "looks" | "engine"): number => middle(({ up }) => up.spent[part]);
   const parts = spentInWords({ steps: spent("steps"), looks: spent("looks"), engine: spent("engine") });
   showProgress(`medians: pulumi up ${ours.toFixed(0)} s (${parts}), preview ${preview.toFixed(1)} s`);
-  const look = middle(({ up }) => up.preview.looks - up.preview.firstLook);
+  const [doctor, second] = [middle(({ up }) => up.doctorSeconds), middle(({ up }) => up.second.seconds)];
+  showProgress(`medians: doctor ${doctor.toFixed(1)} s; ratio to a preview ${(doctor / preview).toFixed(2)}`);
+  showProgress(`medians: a second retirement ${second.toFixed(0)} s; ratio to the first ${(second / ours).toFixed(2)}`);
+  const look = middle(({ up }) => up.preview.looks);
   const forPlan = (run: "preview" | "up") => ({
     "empty stack": middle(({ up }) => up.empty[run]),
     "the plan's look": look,
@@ -288,8 +310,9 @@ await main(async () => {
   try {
     while (rounds.length < wanted) rounds.push(await measureRound(rounds.length + 1, lab, alone));
   } finally {
+    if (rounds.length < wanted) showProgress(`round ${rounds.length + 1} of ${wanted} failed`);
+    if (rounds.length > 0) printMedians(rounds);
     await removeLab();
   }
-  printMedians(rounds);
-  return rounds.every(({ up }) => up.clients.failed.length === 0) ? 0 : 1;
+  return rounds.every(({ up }) => up.clients.failed.length + up.second.clients.failed.length === 0) ? 0 : 1;
 });

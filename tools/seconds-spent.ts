@@ -10,8 +10,6 @@ export interface SecondsSpent {
   readonly looks: number;
   /** All else: pulumi, its start and its state, the program, and the plans. */
   readonly engine: number;
-  /** The first look, which is that of the refresh. */
-  readonly firstLook: number;
   /** Kind of step → the seconds in which one was under way. */
   readonly byStep: ReadonlyMap<string, number>;
 }
@@ -33,7 +31,5 @@ export function secondsSpentIn(path: string, total: number): SecondsSpent {
   const ofSteps = timings.filter(({ of }) => of === "step");
   const [steps, atHosts] = [secondsCovered(ofSteps), secondsCovered(timings)];
   const byStep = new Map([...groupBy(ofSteps, ({ what }) => what)].map(([what, some]) => [what, secondsCovered(some)]));
-  const [first] = timings.filter(({ of }) => of === "look").toSorted((a, b) => a.from - b.from);
-  const firstLook = secondsCovered(first === undefined ? [] : [first]);
-  return { steps, looks: atHosts - steps, engine: total - atHosts, firstLook, byStep };
+  return { steps, looks: atHosts - steps, engine: total - atHosts, byStep };
 }

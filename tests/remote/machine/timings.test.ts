@@ -65,7 +65,6 @@ it("a second counts once: for the steps, else for the looks, else for the engine
     steps: 15,
     looks: 5,
     engine: 30,
-    firstLook: 4,
     byStep: new Map([
       ["backup", 10],
       ["snapshot", 10],

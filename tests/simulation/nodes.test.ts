@@ -191,7 +191,10 @@ describe("a node's retirement has an end", () => {
     const successor = stack.waitDays(365).cluster.addMachine(infra1, site.infra(1).address);
     editHaproxies(cluster, (text) => text + backendText("again", [successor], 80));
     listInInventory(cluster, "nodes", infra1);
-    assert.deepEqual((await quickUp(stack)).steps, []);
+    // only the outputs are renewed, for the new backend and the new line of the inventory
+    const { steps, updated } = await quickUp(stack);
+    const renewed = ["LoadBalancerPool lb-0.example.com", "LoadBalancerPool lb-1.example.com", "AnsibleInventory"];
+    assert.deepEqual([steps, updated], [[], renewed]);
     installNode(cluster, successor);
     assert.deepEqual((await quickUp(stack)).steps, []);
   });

@@ -56,9 +56,9 @@ export async function doctorCommand(words: readonly string[]): Promise<number> {
 
 export async function diagnose(session: Session, isQuiet: boolean): Promise<Diagnosis> {
   const { settings } = session;
-  if (Object.keys(settings.masters).length === 0) throw new Refusal("settings", "no master is declared");
-  const secondsOf = await usualSeconds(session.archive);
   const names = Object.keys(settings.masters);
+  if (names.length === 0) throw new Refusal("settings", "no master is declared");
+  const secondsOf = await usualSeconds(session.archive);
   const collect = async () => {
     const seen = await session.look(noChangeOf(settings));
     const searched = names.flatMap((name) =>
@@ -83,7 +83,7 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
     : withProgress("checking the cluster", collect));
   const masters = retirements.map((each) => answerFor(each.name, each.world, each.change, secondsOf));
   const made = new Date(session.driver.clock.now());
-  const backups = await lastCompleteBackups(session.archive, Object.keys(settings.masters), made.getTime());
+  const backups = await lastCompleteBackups(session.archive, names, made.getTime());
   return {
     format: 1,
     made: made.toISOString(),

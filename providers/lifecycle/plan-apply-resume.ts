@@ -127,10 +127,11 @@ export class Lifecycle {
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
-      // a later resource has undone this one's work: a blocked drain puts server lines back
-      const again = kind.always !== true && !this.#isDue(olds, inputs) && !isAtRest(changeToPlan(kind, change));
-      const hasDrift = kind.always !== true && !this.#isDue(olds, inputs) && this.#pages.log.command.plansDrift;
-      if ((again || hasDrift) && steps.length > 0) inputs["due"] = steps.map(stepLabel);
+      // The inputs are the same, but steps are due: there is drift, or a later resource has undone this one's work, as a
+      // blocked drain does when it puts server lines back.
+      const isUnchanged = kind.always !== true && !this.#isDue(olds, inputs);
+      const repairs = isUnchanged && (this.#pages.log.command.plansDrift || !isAtRest(changeToPlan(kind, change)));
+      if (repairs && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       if (this.#isLast) {
         const before = this.#hostsBefore(olds, inputs);
         if (preview === true) {
@@ -291,11 +292,11 @@ export class Lifecycle {
     if (!this.#session().learnt.checked.includes(this.#label(news))) return false;
     const isUpdated = this.differs(olds, news);
     if (isUpdated && !this.#pages.previews) return false;
-    const { world, change } = await this.#look(this.#changeOf(storedLedger(kind, news), news));
-    const last = storedLedger(kind, olds);
+    const [last, now] = [storedLedger(kind, olds), storedLedger(kind, news)];
+    const { world, change } = await this.#look(this.#changeOf(now, news));
     const before = isAtRest(change) ? change : withSeenNames(world, this.#changeOf(withNothingOpen(last), olds));
     const notes = this.#pages.previews ? unlessRefused(() => kind.notes?.(world, before, olds)) : [];
-    this.#showNotes(notes ?? [], storedLedger(kind, news));
+    this.#showNotes(notes ?? [], now);
     const renews = kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
     if (!renews || isUpdated || !isAtRest(change) || unreachableIn(world).length > 0) return false;
     const facts = Object.entries(await this.#facts(world, change, news, olds));

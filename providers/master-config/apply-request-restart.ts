@@ -2,15 +2,13 @@
 import { posix } from "node:path";
 import { type StepContext, hostOfChange } from "../change/apply-context.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
-import { restartValue, withRestartAnnotation } from "../openshift/master/restart-annotation.ts";
+import { apiManifestPath, restartValue, withRestartAnnotation } from "../openshift/master/restart-annotation.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import { type RemoteFile, encodeLike, readFile, replaceFile } from "../remote/host/files.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { sh } from "../text/quote.ts";
 import { messageOf } from "../text/refusal.ts";
 import type { RestartRequest } from "./slow-start.ts";
-
-export const apiManifestPath = `${masterPaths.pods}/apiserver.yaml`;
 
 /** What a restart needs, read while the API still serves. */
 export interface PreparedRestart {

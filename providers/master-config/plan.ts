@@ -39,7 +39,7 @@ import {
   isEtcdUrl,
   masterCountOf,
 } from "../openshift/master/config.ts";
-import { restartAnnotation } from "../openshift/master/restart-annotation.ts";
+import { apiManifestPath, restartAnnotation } from "../openshift/master/restart-annotation.ts";
 import { withdrawCommands } from "../service-endpoints/plan.ts";
 import { haproxiesIn } from "../settings.ts";
 import { Unanswered, unlessRefused } from "../text/refusal.ts";
@@ -63,7 +63,7 @@ export const apiNotServing = (step: Step<"restart-master">, world: World): strin
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
 
-/** A return restarts no API. These masters are restarted by the run after it. */
+/** A return does not finish a pending restart. These masters are restarted by the run after it. */
 export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
     ? stayingMasters(change).filter((host) => {
@@ -140,7 +140,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
 }
 
 /** The annotation's value is chosen when the step runs, so it is not part of the plan. */
-const annotateCommand = `set the annotation ${restartAnnotation} in ${masterPaths.pods}/apiserver.yaml   # if that file cannot be edited: master-restart api`;
+const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifestPath}   # if that file cannot be edited: master-restart api`;
 
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
   const hasOthers = stayingMasters(change).length > 1;

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, it, mock } from "node:test";
 import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Step } from "../../providers/change/step.ts";
-import { apiManifestPath } from "../../providers/master-config/apply-request-restart.ts";
+import { apiManifestPath } from "../../providers/openshift/master/restart-annotation.ts";
 import { restartMaster } from "../../providers/master-config/apply-restart-api.ts";
 import { planMasterConfig } from "../../providers/master-config/plan.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";

@@ -5,6 +5,9 @@
 import { type YAMLMap, isMap, isScalar, parseDocument } from "yaml";
 import { sortedKeysJson } from "../../collections.ts";
 import { eolOf, splitLines } from "../../text/lines.ts";
+import { masterPaths } from "../host/paths.ts";
+
+export const apiManifestPath = `${masterPaths.pods}/apiserver.yaml`;
 
 export const restartAnnotation = "openshift-masters/restarted";
 

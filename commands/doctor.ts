@@ -5,7 +5,7 @@ import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
 import { collectCertificateReport } from "../providers/certificate-expiry/look.ts";
 import { withSeenNames } from "../providers/change/host-names.ts";
 import { Session } from "../providers/lifecycle/session.ts";
-import { sharedProbes } from "../providers/lifecycle/shared-probes.ts";
+import { sharedFactProbes, sharedSearchProbes } from "../providers/lifecycle/shared-probes.ts";
 import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
 import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
 import { collectProfiles } from "../providers/master-comparison/look.ts";
@@ -60,11 +60,12 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
   if (names.length === 0) throw new Refusal("settings", "no master is declared");
   const secondsOf = await usualSeconds(session.archive);
   const collect = async () => {
+    session.replaceProbes(sharedFactProbes(session.driver.probes, names));
     const seen = await session.look(noChangeOf(settings));
     const searched = names.flatMap((name) =>
       leavingPatterns(seen.world, withSeenNames(seen.world, retirementOf(name, settings))),
     );
-    session.replaceProbes(sharedProbes(session.driver.probes, searched, seen.change));
+    session.replaceProbes(sharedSearchProbes(session.driver.probes, searched));
     const [retirements, profiles, certificates] = await Promise.all([
       Promise.all(
         names.map(async (name) => ({

@@ -4,8 +4,8 @@
  */
 import { filterKeys } from "../collections.ts";
 import type { MemberSurvey } from "../openshift/etcd/member-survey.ts";
-import type { KnownHosts } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";
+import { nodeNames } from "../openshift/host/identity.ts";
 import type { Probes, SearchedHost } from "./probes.ts";
 
 /** Another master may give a better answer. */
@@ -15,11 +15,7 @@ function isIncomplete(answer: object): boolean {
   return "unreachable" in answer;
 }
 
-/**
- * @param masters with the patterns that find them
- * @param names has the names of their Nodes
- */
-export function sharedProbes(probes: Probes, masters: readonly SearchedHost[], names: KnownHosts): Partial<Probes> {
+function sharedAnswers() {
   const answers = new Map<string, Promise<object>>();
   const once = <T extends object>(key: string, ask: () => Promise<T>): Promise<T> => {
     if (!answers.has(key)) answers.set(key, ask());
@@ -31,24 +27,39 @@ export function sharedProbes(probes: Probes, masters: readonly SearchedHost[], n
     const first = await once(key, own);
     return isIncomplete(first) ? own() : first;
   };
-  const all = masters.map(({ name }) => name);
-  const searched = new Set(masters.map((master) => JSON.stringify(master)));
-  const isShared = (retiring: readonly SearchedHost[]): boolean =>
-    retiring.every((host) => searched.has(JSON.stringify(host)));
-  const about = (retiring: readonly SearchedHost[]) => (mention: { readonly leaving: string }) =>
-    retiring.some(({ name }) => name === mention.leaving);
+  return { once, fromCluster };
+}
+
+/** The probes of the cluster and its hosts. Even a look in which nobody leaves lists the pods of all `masters`. */
+export function sharedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
+  const { once, fromCluster } = sharedAnswers();
   return {
-    cluster: async (host, nodes) => {
-      const facts = await fromCluster("cluster", host.name, () => probes.cluster(host, all, names));
+    cluster: async (host, nodes, known) => {
+      // a look that finds other names for the Nodes repeats its query with those
+      const key = `cluster ${JSON.stringify(nodeNames(masters, known))}`;
+      const facts = await fromCluster(key, host.name, () => probes.cluster(host, masters, known));
       return isReachable(facts) ? { ...facts, pods: filterKeys(facts.pods, (name) => nodes.includes(name)) } : facts;
     },
-    budgets: (host) => fromCluster("budgets", host.name, () => probes.budgets(host, all, names, true)),
+    budgets: (host, _nodes, known) =>
+      fromCluster("budgets", host.name, () => probes.budgets(host, masters, known, true)),
     capacity: (host) => fromCluster("capacity", host.name, () => probes.capacity(host)),
     storage: (host, room) => fromCluster("storage", host.name, () => probes.storage(host, room)),
     egress: (host) => fromCluster("egress", host.name, () => probes.egress(host)),
     sdn: (host) => fromCluster("sdn", host.name, () => probes.sdn(host)),
     members: (host, members) => fromCluster("members", host.name, () => probes.members(host, members)),
     hostsFile: (host) => once(`hosts file ${host.name}`, () => probes.hostsFile(host)),
+  };
+}
+
+/** The searches for leftovers. @param masters with the patterns that find them, which an earlier look has to supply */
+export function sharedSearchProbes(probes: Probes, masters: readonly SearchedHost[]): Partial<Probes> {
+  const { once, fromCluster } = sharedAnswers();
+  const searched = new Set(masters.map((master) => JSON.stringify(master)));
+  const isShared = (retiring: readonly SearchedHost[]): boolean =>
+    retiring.every((host) => searched.has(JSON.stringify(host)));
+  const about = (retiring: readonly SearchedHost[]) => (mention: { readonly leaving: string }) =>
+    retiring.some(({ name }) => name === mention.leaving);
+  return {
     clusterLeftovers: async (host, retiring) => {
       if (!isShared(retiring)) return probes.clusterLeftovers(host, retiring);
       const found = await fromCluster("leftovers", host.name, () => probes.clusterLeftovers(host, masters));

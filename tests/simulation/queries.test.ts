@@ -41,7 +41,7 @@ it("doctor asks each question once, for all masters", async () => {
   const { masters } = await stack.doctor(counting(counts));
   assert.deepEqual(new Set(masters.map(({ answer }) => answer)), new Set(["yes"]));
   const { master, searchedNode, hostLeftovers, cluster, capacity, members, clusterLeftovers } = counts;
-  assert.deepEqual([master, searchedNode, hostLeftovers, cluster], [4, 5, 6, 2]);
+  assert.deepEqual([master, searchedNode, hostLeftovers, cluster], [4, 5, 6, 1]);
   assert.deepEqual([capacity, members, clusterLeftovers], [1, 1, 1]);
 });
 

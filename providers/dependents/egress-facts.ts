@@ -1,7 +1,7 @@
 /** Queries the egress IPs of OpenShift SDN: which Node hosts them, and which project uses them. */
 import { type HostEgress, egressAddressForm } from "../openshift/cluster/host-egress.ts";
 import { clusterShell } from "../openshift/cluster/oc-environment.ts";
-import { readRows, rowTemplate, rowsFormat } from "../openshift/cluster/rows.ts";
+import { readRows, rowTemplate, rowsByKindFormat } from "../openshift/cluster/rows.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { scriptInParts } from "../openshift/host/framed-answers.ts";
 
@@ -28,20 +28,22 @@ const { word, field, within, list } = rowTemplate;
 const projectRow = within(".metadata", field("name", word(".name"))) + list("ip", ".egressIPs");
 const subnetRow = projectRow + field("host", word(".hostIP")) + list("cidr", ".egressCIDRs");
 
-/** The list of API groups decides whether the API exists: `oc` reports an unknown type for other failures too. */
+/**
+ * If the query fails, the list of API groups decides whether the API exists: `oc` reports an unknown type for other
+ * failures too.
+ */
 export const egressProbe = (): string =>
   scriptInParts(`${clusterShell}
-groups=$(o get --raw /apis 2>&1); code=$?
-sdn() { case $code:$groups in
-    0:*'"network.openshift.io"'*) o get "$@" ;;
-    0:*'"groups"'*) echo end ;;
-    *) printf '%s\\n' "$groups"; return 1 ;;
-  esac; }
-checked hostsubnets sdn hostsubnets -o ${rowsFormat(subnetRow)}
-checked netnamespaces sdn netnamespaces -o ${rowsFormat(projectRow)}`);
+sdn() { answer=$(o get "$@" 2>&1); code=$?
+  if [ $code != 0 ]; then
+    groups=$(o get --raw /apis) || return
+    case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) echo end; return ;; esac
+  fi
+  printf '%s\\n' "$answer"; return $code; }
+checked egress sdn hostsubnets,netnamespaces -o ${rowsByKindFormat({ HostSubnet: subnetRow, NetNamespace: projectRow })}`);
 
 export function parseEgress(stdout: string): EgressFacts | Unknown {
-  const rows = readRows(stdout, "hostsubnets");
+  const rows = readRows(stdout, "egress");
   if ("unknown" in rows) return rows;
   const addresses = (row: URLSearchParams, name: string): string[] =>
     row.getAll(name).filter((address) => egressAddressForm.test(address));
@@ -49,12 +51,13 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
     name: row.get("name") ?? "",
     egressIPs: addresses(row, "ip"),
   });
+  const parseSubnet = (row: URLSearchParams): HostSubnet => ({
+    ...parseProject(row),
+    hostIP: row.get("host") ?? "",
+    egressCIDRs: addresses(row, "cidr"),
+  });
   return {
-    subnets: rows("hostsubnets", (row) => ({
-      ...parseProject(row),
-      hostIP: row.get("host") ?? "",
-      egressCIDRs: addresses(row, "cidr"),
-    })),
-    projects: rows("netnamespaces", parseProject).filter(({ egressIPs }) => egressIPs.length > 0),
+    subnets: rows("egress", parseSubnet, ["HostSubnet"]),
+    projects: rows("egress", parseProject, ["NetNamespace"]).filter(({ egressIPs }) => egressIPs.length > 0),
   };
 }

@@ -1,5 +1,5 @@
 /** Queries the cluster's volumes, and finds out which addresses their servers have. */
-import { type PersistentVolume, type RemoteSources, parseVolumeRow, volumesPart } from "../node-drain/room/volumes.ts";
+import { type PersistentVolume, type RemoteSources, parseVolumeRow, volumeRow } from "../node-drain/room/volumes.ts";
 import { clusterShell } from "../openshift/cluster/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../openshift/cluster/rows.ts";
 import { isIpLiteral } from "../openshift/host/addresses.ts";
@@ -18,7 +18,9 @@ export interface StorageFacts extends ServerAddresses {
   readonly volumes: readonly PersistentVolume[];
 }
 
-export const volumeProbe = (): string => scriptInParts(`${clusterShell}\n${volumesPart}`);
+export const volumeProbe = (): string =>
+  scriptInParts(`${clusterShell}
+checked volumes o get persistentvolumes -o ${rowsFormat(volumeRow)}`);
 
 export function parseVolumes(stdout: string): readonly PersistentVolume[] | Unknown {
   const rows = readRows(stdout, "volumes");

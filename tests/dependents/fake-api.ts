@@ -16,7 +16,7 @@ export interface ApiObject {
 }
 
 const kindsByVersion: Readonly<Record<string, readonly string[]>> = {
-  v1: ["Node", "PersistentVolume", "Pod", "Endpoints", "Service", "ReplicationController", "Secret"],
+  v1: ["Node", "PersistentVolume", "Pod", "Endpoints", "Service", "ReplicationController", "Secret", "ConfigMap"],
   "certificates.k8s.io/v1": ["CertificateSigningRequest"],
   "apps/v1": ["ReplicaSet", "StatefulSet"],
   "batch/v1": ["Job"],

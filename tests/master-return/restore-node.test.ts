@@ -12,12 +12,12 @@ import { changeWithout, clusterParts, master, probed } from "../change/world.ts"
 it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async (t) => {
   mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
   t.after(() => mock.timers.reset());
-  const other = "row&name=node-1&ip=10.0.0.201&host=10.0.0.31\n";
-  const answers = [other, `${other}row&name=${master(3)}&host=10.0.0.21\n`];
+  const other = "row&kind=HostSubnet&name=node-1&ip=10.0.0.201&host=10.0.0.31\n";
+  const answers = [other, `${other}row&kind=HostSubnet&name=${master(3)}&host=10.0.0.21\n`];
   const [sent, said]: [string[], string[]] = [[], []];
   const ask = (_script: string, { what }: CommandOptions) => {
     const parts = what.includes("egress")
-      ? ({ hostsubnets: [`${answers.shift() ?? ""}end\n`, 0], netnamespaces: ["end\n", 0] } as const)
+      ? ({ egress: [`${answers.shift() ?? ""}end\n`, 0] } as const)
       : clusterParts(4, []);
     return Promise.resolve({ code: 0, stdout: probed(parts) });
   };

@@ -77,8 +77,8 @@ describe("the answer about room", () => {
 
   it("is none when it failed or was cut off", () => {
     assert.deepEqual(roomFacts(probed({ pods: ["row&name=a\n", 0] })), { unknown: "pods: the answer was cut off" });
-    assert.deepEqual(roomFacts(probed({ nodes: ["Forbidden", 1], pods: ["end\n", 0] })), {
-      unknown: "nodes: Forbidden",
+    assert.deepEqual(roomFacts(probed({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
+      unknown: "objects: Forbidden",
     });
     assert.deepEqual(roomFacts(""), { unknown: "no answer" });
   });

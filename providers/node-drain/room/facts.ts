@@ -5,6 +5,7 @@ import { fieldWords, readRows } from "../../openshift/cluster/rows.ts";
 import type { Unknown } from "../../openshift/host/facts.ts";
 import type { Labels, Requirement } from "../disruption-budgets.ts";
 import { controllerKey } from "../drain-rehearsal.ts";
+import { controllerKinds } from "./probe.ts";
 import {
   type NodeTerms,
   type PersistentVolume,
@@ -84,14 +85,19 @@ export interface RoomFacts {
 export function roomFacts(stdout: string): RoomFacts | Unknown {
   const rows = readRows(stdout, "pods");
   if ("unknown" in rows) return rows;
-  const nodeByController = new Map(rows("controllers", parseControllerRow));
+  const nodeByController = new Map(rows("objects", parseControllerRow, controllerKinds));
   return {
-    nodes: rows("nodes", parseNodeRow),
+    nodes: rows("objects", parseNodeRow, ["Node"]),
     pods: rows("pods", (row) => parsePodRow(row, nodeByController)),
-    volumes: rows("volumes", parseVolumeRow),
-    services: rows("services", (row) => ({ namespace: row.get("namespace") ?? "", selector: labelsOf(row, "select") })),
+    volumes: rows("objects", parseVolumeRow, ["PersistentVolume"]),
+    services: rows("objects", parseServiceRow, ["Service"]),
   };
 }
+
+const parseServiceRow = (row: URLSearchParams): RoomFacts["services"][number] => ({
+  namespace: row.get("namespace") ?? "",
+  selector: labelsOf(row, "select"),
+});
 
 const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName: string] => [
   controllerKey({

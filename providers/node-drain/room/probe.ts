@@ -1,9 +1,9 @@
 /** Queries what pods need of a host, what Nodes offer, and what ties pods to a host or to each other. */
 import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
-import { rowTemplate, rowsFormat } from "../../openshift/cluster/rows.ts";
+import { rowTemplate, rowsByKindFormat, rowsFormat } from "../../openshift/cluster/rows.ts";
 import { scriptInParts } from "../../openshift/host/framed-answers.ts";
 import { quote } from "../../text/quote.ts";
-import { nodeTermsTemplate, podVolumesTemplate, volumesPart } from "./volumes.ts";
+import { nodeTermsTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
 
 /** Seconds for the list of all pods: a large cluster has tens of thousands. */
 export const allPodsSeconds = 120;
@@ -78,26 +78,33 @@ const nodeRow = [
 const serviceRow = within(".metadata", objectName) + within(".spec", labels("select", ".selector"));
 
 const controllerRow =
-  field("kind", word(".kind")) +
-  within(".metadata", objectName) +
-  within(".spec .template .spec", field("node", word(".nodeName")));
+  within(".metadata", objectName) + within(".spec .template .spec", field("node", word(".nodeName")));
 
 const podsShell = `pods() { timeout ${allPodsSeconds} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podRow)}; }`;
 
-const allOf = (kinds: string, row: string): string =>
-  `timeout ${allPodsSeconds} oc get ${kinds} --all-namespaces -o ${rowsFormat(row)}`;
+export const controllerKinds = ["ReplicationController", "ReplicaSet", "StatefulSet", "Job"];
 
-/** Seconds for the whole of `roomProbe`: three long lists and two short ones. */
-export const roomProbeSeconds = 3 * allPodsSeconds + 60;
+const objectResources =
+  "nodes,persistentvolumes,services,replicationcontrollers,replicasets.apps,statefulsets.apps,jobs.batch";
+
+const objectsFormat = rowsByKindFormat({
+  Node: nodeRow,
+  PersistentVolume: volumeRow,
+  Service: serviceRow,
+  ...Object.fromEntries(controllerKinds.map((kind) => [kind, controllerRow])),
+});
+
+/** Services and controllers may each be as many as the pods. */
+const objectsSeconds = 2 * allPodsSeconds + 30;
+
+/** Seconds for the whole of `roomProbe`. */
+export const roomProbeSeconds = objectsSeconds + allPodsSeconds + 30;
 
 /** All Nodes, volumes, Services and controllers, and all pods that have not finished. */
 export const roomProbe = (): string =>
   scriptInParts(`${clusterShell}
 ${podsShell}
-checked nodes o get nodes -o ${rowsFormat(nodeRow)}
-${volumesPart}
-checked services ${allOf("services", serviceRow)}
-checked controllers ${allOf("replicationcontrollers,replicasets.apps,statefulsets.apps,jobs.batch", controllerRow)}
+checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${objectsFormat}
 checked pods pods --all-namespaces`);
 
 /** Up to so many namespaces are asked for one by one. */

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { addressOfInput } from "../../change/inputs.ts";
 import { groupBy } from "../../collections.ts";
-import { fieldWords, rowTemplate, rowsFormat } from "../../openshift/cluster/rows.ts";
+import { fieldWords, rowTemplate } from "../../openshift/cluster/rows.ts";
 import { type Labels, type Requirement, meetsRequirement } from "../disruption-budgets.ts";
 
 /** A Node must meet all requirements of one term. No terms: any Node. */
@@ -81,7 +81,7 @@ export const podVolumesTemplate = [
 /** No Node has a longer name. */
 const hints = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
 
-const volumeRow = [
+export const volumeRow = [
   within(
     ".metadata",
     field("name", word(".name")) +
@@ -100,9 +100,6 @@ const volumeRow = [
     ].join(""),
   ),
 ].join("");
-
-/** The part `volumes`, in a script that has `clusterShell`. */
-export const volumesPart = `checked volumes o get persistentvolumes -o ${rowsFormat(volumeRow)}`;
 
 export const parseRequirement = ([key = "", operator = "", ...values]: readonly string[]): Requirement => ({
   key,

@@ -34,8 +34,20 @@ export const rowTemplate = {
 export const rowsFormat = (row: string): string =>
   quote(`go-template={{range .items}}row${row}{{"\\n"}}{{end}}end{{"\\n"}}`);
 
-/** Parses each row of the parts with this name. */
-export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T) => T[];
+/**
+ * The same for a list of several kinds, each with its own row. Listing them together saves starts of `oc`, each of
+ * which costs a quarter of a second of CPU.
+ */
+export const rowsByKindFormat = (rowByKind: Readonly<Record<string, string>>): string =>
+  rowsFormat(
+    field("kind", word(".kind")) +
+      Object.entries(rowByKind)
+        .map(([kind, row]) => `{{if eq .kind "${kind}"}}${row}{{end}}`)
+        .join(""),
+  );
+
+/** Parses each row of the parts with this name. With `kinds`, only those rows of a `rowsByKindFormat`. */
+export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, kinds?: readonly string[]) => T[];
 
 /** Unknown unless every part of the answer is a complete list. @param required a part that must be there */
 export function readRows(stdout: string, required: string): RowReader | Unknown {
@@ -46,11 +58,13 @@ export function readRows(stdout: string, required: string): RowReader | Unknown 
   }
   if (!parts.some(({ name }) => name === required)) return { unknown: "no answer" };
   // oc's warnings come in the same stream
-  return (wanted, parse) =>
-    parts
+  return (wanted, parse, kinds) => {
+    const starts = kinds?.map((kind) => `row&kind=${kind}&`) ?? ["row&"];
+    return parts
       .flatMap(({ name, lines }) => (name === wanted ? lines : []))
-      .filter((line) => line.startsWith("row&"))
+      .filter((line) => starts.some((start) => line.startsWith(start)))
       .map((line) => parse(new URLSearchParams(line)));
+  };
 }
 
 /** The words of each field with this name. */

@@ -5,7 +5,7 @@
 import { clusterShell } from "../../openshift/cluster/oc-environment.ts";
 import { leasesShell } from "../../openshift/cluster/probe.ts";
 import { answerParts, partUtf8, scriptInParts } from "../../openshift/host/framed-answers.ts";
-import { escapeControls, lastLines, quote } from "../../text/quote.ts";
+import { escapeControls, lastLines, quote, sh } from "../../text/quote.ts";
 import type { HostPatterns } from "../../openshift/host/patterns.ts";
 
 /** An object that names a leaving host. */
@@ -42,6 +42,8 @@ interface ObjectQuery {
   readonly what: string;
   /** Words for `oc get`. */
   readonly ask: readonly string[];
+  /** What `-f -` reads. */
+  readonly input?: string;
 }
 
 /** One call of `oc`, which costs a second on a busy master. */
@@ -65,16 +67,24 @@ const controlPlaneQueries: readonly ObjectQuery[] = [
   ),
 ];
 
-const configMap = (namespace: string, name: string): ObjectQuery => ({
-  what: `configmap ${name} -n ${namespace}`,
-  ask: ["configmap", name, "-n", namespace, "-o", `go-template={{$i := .}}${data}`],
-});
+const consoleConfigMaps = [
+  { namespace: "openshift-web-console", name: "webconsole-config" },
+  { namespace: "openshift-console", name: "console-config" },
+  { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
+];
 
 /** Consoles and monitoring name the first master if the cluster was set up with it as the public name. */
 const consoleQueries: readonly ObjectQuery[] = [
-  configMap("openshift-web-console", "webconsole-config"),
-  configMap("openshift-console", "console-config"),
-  configMap("openshift-monitoring", "cluster-monitoring-config"),
+  {
+    what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
+    // only a file lets one call of `oc` get objects from several namespaces
+    ask: ["-f", "-", "--ignore-not-found", "-o", each(data)],
+    input: JSON.stringify({
+      apiVersion: "v1",
+      kind: "List",
+      items: consoleConfigMaps.map((metadata) => ({ apiVersion: "v1", kind: "ConfigMap", metadata })),
+    }),
+  },
   {
     ...listQuery(
       "deploymentconfigs,oauthclients",
@@ -89,7 +99,9 @@ const consoleQueries: readonly ObjectQuery[] = [
 const holders = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
 
 const queriesShell = (some: readonly ObjectQuery[]): string =>
-  some.map(({ what, ask }) => `ask ${[what, ...ask].map(quote).join(" ")}`).join("\n  ");
+  some
+    .map(({ what, ask, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${ask}`)
+    .join("\n  ");
 
 /** @param leaving in the order the reader is given their names */
 export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {

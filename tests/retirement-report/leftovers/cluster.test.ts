@@ -53,7 +53,7 @@ const answers = Object.entries(printed).map(([name, lines]) => {
   const match = {
     groups: "*'--raw /apis'",
     default: "*'endpoints -n default'*",
-    webconsole: "*webconsole-config*",
+    webconsole: "*'-f -'*",
     oauthclients: "*oauthclients*",
     "kube-system": "*'configmaps -n kube-system'*",
     leases: "*leases*",
@@ -108,7 +108,7 @@ describe("what is asked", () => {
   it("an API that does not answer is told, with its last line", async () => {
     ocCalls('printf "x\\nUnable to connect to the server: \\033[31mEOF\\n" >&2; exit 1');
     const { unknown } = clusterLeftovers((await host.run(clusterLeftoversScript(looked))).stdout, [m3, m1]);
-    assert.equal(unknown.length, 8);
+    assert.equal(unknown.length, 6);
     assert.equal(unknown.at(-3), "endpoints -n default: Unable to connect to the server: \\x1b[31mEOF");
   });
 });

@@ -3,6 +3,7 @@
  * are never taken for host keys: that would trust the authority's own key as if it were the host's.
  */
 import { createHmac } from "node:crypto";
+import { withRecentResults } from "../../collections.ts";
 
 /** One usable line. */
 interface KnownHostsLine {
@@ -38,7 +39,7 @@ export interface KnownKeys {
  * @param port where ≠ 22 the names are looked up as `[name]:port`, and only so
  */
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
-  const { entries, authorities } = parse(text);
+  const { entries, authorities } = parseOnce(text);
   const wanted = [...new Set(names.map((n) => lookupName(n, port)))];
   const byName = wanted.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
   const keys = byName.map((entries) => entries.filter((entry) => !entry.revoked));
@@ -74,6 +75,9 @@ export function lookupName(name: string, port: number): string {
   const lower = name.toLowerCase();
   return port === 22 ? lower : `[${lower}]:${String(port)}`;
 }
+
+/** Every host is looked up in the same few files. */
+const parseOnce = withRecentResults(4, parse);
 
 function parse(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
   const entries: KnownHostsLine[] = [];

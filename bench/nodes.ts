@@ -41,7 +41,6 @@ interface PreviewCost {
   readonly processor: number;
   /** SSH connections to the nodes that ran a command. */
   readonly connections: number;
-  /** Includes the empty command with which every connection checks that the login shell is silent. */
   readonly commands: number;
 }
 

@@ -12,6 +12,8 @@ export class SshConnection {
   readonly user: string;
   /** Why the connection is gone; undefined = as far as we know it is there. */
   lost: Error | undefined;
+  /** A command has shown that the login shell prints nothing of its own. */
+  isLoginQuiet = false;
   /** performance.now() of the last time that a command began or ended. */
   #used = performance.now();
   #limit = mostChannels;

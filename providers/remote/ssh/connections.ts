@@ -3,7 +3,6 @@
  * lost. Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
  */
 import type { Duplex } from "node:stream";
-import { escapeControls } from "../../text/quote.ts";
 import { messageOf } from "../../text/refusal.ts";
 import { commandSent } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
@@ -11,9 +10,7 @@ import { runConcurrently, takingTurns } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
 import { NoConnection, OnlyGroupExchange, OtherHostKey, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
-import { startCommand } from "./exec.ts";
 import { type HostKeyCheck, hostKeyCheck } from "./host-key.ts";
-import { collectOutput } from "./output.ts";
 import { type SshIdentity, loadIdentity } from "./private-key.ts";
 import { startProxyCommand } from "./proxy-command.ts";
 import { type BastionRoute, type SshRoute, SshRoutes } from "./route.ts";
@@ -62,7 +59,7 @@ export class Connections {
     const known = this.#hosts.get(key);
     if (known) return known;
     const journal = new Journal(target.name, (name, why) => this.#tellFlaw(name, why));
-    const logIn = async () => requireQuietLogIn(await this.#logIn(await this.#routes.to(target)));
+    const logIn = async () => this.#logIn(await this.#routes.to(target));
     const host = new SshHost(target, {
       name: target.name,
       open: () => this.#connection(key, logIn),
@@ -212,27 +209,4 @@ const isBastion = (key: string): boolean => key.startsWith(" ");
 async function hangUp(connection: Promise<SshConnection> | undefined): Promise<void> {
   const opened = await connection?.catch(() => undefined);
   await opened?.close();
-}
-
-/** Milliseconds that a command which does nothing may take. */
-const patience = 15_000;
-/** Bytes that are read of what is printed. */
-const limit = 4096;
-
-/**
- * Runs a command that prints nothing. Other faults of the host are left to the first real command, which reports them.
- * @throws NoConnection when something is printed all the same; the connection is closed then
- */
-async function requireQuietLogIn(connection: SshConnection): Promise<SshConnection> {
-  const running = await startCommand(connection, "exec /bin/sh -c :", patience).catch(() => undefined);
-  if (running === undefined) return connection;
-  const got = await collectOutput(running, { deadline: patience, limit });
-  if (got.stdout.length === 0 && got.cut !== "limit") return connection;
-  await connection.close();
-  const [first = ""] = got.stdout.toString("utf8", 0, 200).trimStart().split("\n");
-  const printed = got.stdout.length === 0 ? `more than ${limit} bytes` : escapeControls(first);
-  throw new NoConnection(
-    `the log-in shell there prints something before any command has run: ${printed}`,
-    "make its rc file (~/.bashrc, /etc/bashrc, /etc/profile.d) silent where the shell is not interactive, or remove the forced command",
-  );
 }

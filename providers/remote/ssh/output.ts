@@ -12,11 +12,14 @@ export type CollectedOutput = CommandEnding & {
   readonly unfed?: Error;
 };
 
+export interface CollectOptions {
+  readonly stdin?: string | Buffer | (() => Readable) | undefined;
+  readonly deadline: number;
+  readonly limit: number;
+}
+
 /** Feeds a command and keeps its output, up to `limit` bytes and `deadline` milliseconds. Never rejects. */
-export async function collectOutput(
-  running: RunningCommand,
-  options: { stdin?: string | Buffer | (() => Readable) | undefined; deadline: number; limit: number },
-): Promise<CollectedOutput> {
+export async function collectOutput(running: RunningCommand, options: CollectOptions): Promise<CollectedOutput> {
   const { channel, ended } = running;
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];

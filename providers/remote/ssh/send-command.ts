@@ -9,6 +9,8 @@ import { sudoRefusal } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type CommandEnding, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
+import { collectMarkedOutput, printMarkShell, requireQuietLogin } from "./login-noise.ts";
+import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 import type { SshSettings } from "./settings.ts";
 
 /** What a host's commands need. */
@@ -38,8 +40,10 @@ export interface CommandToSend {
   readonly what: string;
   /** What the caller wrote, for messages. */
   readonly script: string;
-  /** What goes over the wire. */
-  readonly line: string;
+  /** What goes over the wire, with this shell text before the script. */
+  readonly line: (prefix: string) => string;
+  /** It only reads, and `collect` reads its output, so it can check the login shell on the way. */
+  readonly isQuery: boolean;
   /** Seconds the host may take to begin. */
   readonly deadline: number;
   /** It may change something. */
@@ -53,6 +57,8 @@ export interface SentCommand {
   /** performance.now() when it was sent. */
   readonly since: number;
   readonly fail: (f: Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause">) => RemoteError;
+  /** Reads the whole output. @throws RemoteError if the login shell prints something */
+  readonly collect: (options: CollectOptions) => Promise<CollectedOutput>;
   /** It ended when it should not have, with that code, or without any. */
   readonly failEnded: (end: CommandEnding, output: string) => RemoteError;
 }
@@ -70,20 +76,26 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
   const secrets = secretsOf(settings, intent.secrets);
   const decided = currentMoment();
   const base = { host: context.name, what: intent.what, command: intent.script, secrets };
+  const notConnected = (cause: unknown): never => {
+    if (!(cause instanceof NoConnection)) throw cause;
+    throw new RemoteError({ ...base, outcome: "not-done", seen: cause.message, remedy: cause.remedy, cause });
+  };
   for (let refusals = 0; ;) {
-    const connection = await context.open().catch((cause: unknown) => {
-      if (!(cause instanceof NoConnection)) throw cause;
-      throw new RemoteError({ ...base, outcome: "not-done", seen: cause.message, remedy: cause.remedy, cause });
-    });
+    const connection = await context.open().catch(notConnected);
     await connection.enter();
-    const since = performance.now();
+    let since = performance.now();
     const took = () => performance.now() - since;
     try {
+      const isMarked = intent.isQuery && !connection.isLoginQuiet;
+      if (!intent.isQuery && !connection.isLoginQuiet && !isLost(connection)) {
+        await requireQuietLogin(connection);
+        since = performance.now();
+      }
       await context.guard(decided)?.catch((cause: unknown) => {
         throw new Forbidden(messageOf(cause), { cause });
       });
       if (isLost(connection)) throw new Unsent();
-      const sent = await startCommand(connection, intent.line, intent.deadline * 1000);
+      const sent = await startCommand(connection, intent.line(isMarked ? printMarkShell : ""), intent.deadline * 1000);
       const fault = context.sent(intent.changes);
       if (fault === "drop-link") void connection.break();
       const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(sent) : sent;
@@ -93,6 +105,10 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
         running,
         since,
         fail,
+        collect: (options) =>
+          isMarked
+            ? collectMarkedOutput(connection, running, options).catch(notConnected)
+            : collectOutput(running, options),
         failEnded: (end, output) => fail(endingInWords(end, output, settings, connection.user)),
       };
     } catch (cause) {
@@ -100,6 +116,7 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
       const again = cause instanceof Unsent || (refused && connection.narrow());
       connection.leave();
       if (again) continue;
+      if (cause instanceof NoConnection) notConnected(cause);
       if (refused && (refusals += 1) <= mostRetries) {
         await waitSeconds(secondsBetweenRetries);
         continue;

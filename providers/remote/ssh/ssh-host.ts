@@ -19,7 +19,7 @@ import { recordBeginning, outcomeOfError, recordCommand, type RecordableCommand 
 import { sshCommandLine, sudoRefusal } from "./command-line.ts";
 import { deferred } from "./deferred.ts";
 import { stopCommand } from "./exec.ts";
-import { collectOutput, readFirstLine, keepTail, watchOutput, type Stall } from "./output.ts";
+import { readFirstLine, keepTail, watchOutput, type Stall } from "./output.ts";
 import { sendCommand, type SentCommand, type HostContext, secretsOf } from "./send-command.ts";
 import type { SshTarget } from "./settings.ts";
 
@@ -51,10 +51,11 @@ export class SshHost implements RemoteHost {
       deadline: options.deadline,
       stdin: options.stdin !== undefined,
       changes,
+      isQuery: !changes,
     });
     const limit = options.limit ?? defaultOutputLimit;
     const left = begun.since + options.deadline * 1000 - performance.now();
-    const got = await collectOutput(begun.running, { stdin: options.stdin, deadline: left, limit });
+    const got = await begun.collect({ stdin: options.stdin, deadline: left, limit });
     const took = performance.now() - begun.since;
     const stderr = begun.carried.heard(got.stderr.toString("utf8"));
     const output = outputOf(got.stdout, stderr);
@@ -148,12 +149,14 @@ export class SshHost implements RemoteHost {
   async #begin(
     script: string,
     options: { what: string; deadline: number; secrets?: readonly string[] },
-    { changes, ...w }: { deadline?: number; stdin: boolean; changes: boolean },
+    { changes, isQuery = false, ...w }: { deadline?: number; stdin: boolean; changes: boolean; isQuery?: boolean },
     carried = this.#context.journal.take(),
     context = this.#context,
   ): Promise<SentCommand & { carried: CarriedLines }> {
-    const line = sshCommandLine(carried.script + script, { become: this.#context.settings.become, ...w });
-    const intent = { what: options.what, script, line, deadline: options.deadline, changes, secrets: options.secrets };
+    const { become } = this.#context.settings;
+    const line = (prefix: string): string => sshCommandLine(prefix + carried.script + script, { become, ...w });
+    const { what, deadline, secrets } = options;
+    const intent = { what, script, line, deadline, changes, isQuery, secrets };
     const begun = await sendCommand(context, intent).catch((error: unknown) => {
       if (error instanceof RemoteError && error.outcome === "not-done") carried.back();
       throw error;

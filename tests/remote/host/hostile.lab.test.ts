@@ -1,7 +1,7 @@
 /** Hostile arguments and hostile answers, over a real sshd: each gives one safe sentence, and nothing half done. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import fc from "fast-check";
@@ -12,6 +12,7 @@ import { masterProbe } from "../../../providers/openshift/master/probe.ts";
 import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts";
 import { lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { printMarkShell } from "../../../providers/remote/ssh/login-noise.ts";
 import { sh } from "../../../providers/text/quote.ts";
 import { type Sshd, startMaster, startSshd } from "../sshd.ts";
 
@@ -137,7 +138,8 @@ describe("10,000 words", () => {
 });
 
 describe("a host that answers what it pleases", () => {
-  const wanted = 'if [ "$SSH_ORIGINAL_COMMAND" = "exec /bin/sh -c :" ]; then exit 0; fi';
+  // it passes for a quiet login shell
+  const wanted = printMarkShell.replace(/; $/, "");
   const cases: [what: string, script: string, seen: RegExp][] = [
     ["garbage", `${wanted}; head -c 200000 /dev/urandom`, /^$/],
     ["one line of a megabyte", `${wanted}; head -c 1000000 /dev/zero | tr '\\0' x`, /^$/],
@@ -176,7 +178,7 @@ describe("an rc file that prints", () => {
   const expected =
     /the log-in shell there prints something before any command has run: .*; nothing was done; make its rc file .* silent/;
 
-  it("is told, with its words, before any command is sent; the lock is not taken for held", async () => {
+  it("is told, with its words, before anything is changed; the lock is not taken for held", async () => {
     const home = join(sshd.folder, "home");
     mkdirSync(home);
     writeFileSync(join(home, ".bashrc"), "echo 'Welcome to \x1b[31mthe machine'\n");
@@ -185,11 +187,24 @@ describe("an rc file that prints", () => {
       expected.test(error.message) && error.message.includes("Welcome to \\x1b[31mthe machine");
     await assert.rejects(openHost(loud).run("echo in", quick), failed);
     await assert.rejects(lockAll([openHost(loud)], "a"), failed);
+    const [host, trace] = [openHost(loud), join(home, "trace")];
+    await assert.rejects(host.ask(":", quick), failed, "a query checks it on the way");
+    await assert.rejects(host.run(sh`touch ${trace}`, quick), failed, "also on the same connection");
+    assert.equal(existsSync(trace), false);
     writeFileSync(join(home, ".bashrc"), "echo quiet >&2\n");
     assert.equal((await openHost(loud).run("echo in", quick)).stdout, "in\n", "what goes to stderr is nobody's answer");
   });
+  it("costs a query no command of its own, and no byte of its limit", async () => {
+    const log = join(sshd.folder, "commands");
+    const host = openHost(await forced(sh`echo >>${log}; exec sh -c "$SSH_ORIGINAL_COMMAND"`));
+    assert.equal((await host.ask("printf abc", { ...quick, limit: 3 })).stdout, "abc");
+    assert.equal((await host.run("printf abc", quick)).stdout, "abc");
+    assert.equal(readFileSync(log, "utf8"), "\n\n");
+  });
   it("and a forced command that prints without end", async () => {
-    await assert.rejects(openHost(await forced("exec yes")).run("echo in", quick), expected);
+    const host = openHost(await forced("exec yes"));
+    await assert.rejects(host.run("echo in", quick), expected);
+    await assert.rejects(host.ask("echo in", quick), expected);
   });
   it("and an account that may not log in", async () => {
     const script = "echo 'This account is currently not available.'; exit 1";

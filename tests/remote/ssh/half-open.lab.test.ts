@@ -46,6 +46,8 @@ after(async () => {
 test("it is noticed within 30 s, by a command under way and by the lock that is held; the sentence has host, what and elapsed time", async () => {
   const host = connections.host({ name: "master-0.example.com", address: "127.0.0.1" });
   const held = await host.hold("echo locked; cat >/dev/null", { what: "taking the lock", deadline: 60 });
+  // after this check of the login shell, commands are sent in the order in which they were given
+  await host.ask("true", { what: "asking", deadline: 60 });
   const running = host.run("sleep 120", { what: "restarting api", deadline: 120 }).catch((error: unknown) => error);
   await host.ask("true", { what: "asking", deadline: 60 });
   cut = true;

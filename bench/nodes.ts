@@ -8,12 +8,16 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { askLabApi } from "../lab/cluster-api.ts";
+import { everyHost } from "../lab/cluster.ts";
 import { runInHost } from "../lab/hosts.ts";
 import { removeLab, resetLab } from "../lab/lab.ts";
 import { type NodeSimulator, registerSimulatedNode, simulateKubelets } from "../lab/simulated-nodes.ts";
 import { editLabFile, stackFiles, withLineInGroup } from "../lab/stack.ts";
+import { hostPatterns } from "../providers/openshift/host/patterns.ts";
+import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
+import { probeSearchedNode } from "../providers/retirement-report/look.ts";
 import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";
@@ -113,18 +117,25 @@ function costInWords(name: PreviewCase, count: number, without: PreviewCost, cos
   );
 }
 
-/** The seconds that it takes only to log in to the nodes, as many at a time as a preview does. */
-async function measureLogIns(
+/** The seconds that one command on every node takes without Pulumi, as many at a time as in a preview. */
+async function measureCommand(
   { sshd, knownHosts }: PlayedSshHosts,
   nodes: readonly [string, string][],
-): Promise<number> {
+  send: (host: RemoteHost) => Promise<unknown>,
+): Promise<string> {
   const connections = new Connections(sshd.settings({ knownHosts: sshd.knownHosts(...knownHosts) }));
   const started = Date.now();
-  await runConcurrently(nodes, 20, ([name, address]) =>
-    connections.host({ name, address }).ask(":", { what: "doing nothing", deadline: 20 }),
-  );
+  await runConcurrently(nodes, 20, ([name, address]) => send(connections.host({ name, address })));
   await connections.close();
-  return (Date.now() - started) / 1000;
+  return `${((Date.now() - started) / 1000).toFixed(1)} s`;
+}
+
+async function printFloors(played: PlayedSshHosts, nodes: readonly [string, string][]): Promise<void> {
+  const name = "master-2.example.com";
+  const retiring = [{ name, words: hostPatterns(name, everyHost["master-2"] ?? "") }];
+  const empty = await measureCommand(played, nodes, (host) => host.ask(":", { what: "doing nothing", deadline: 20 }));
+  const search = await measureCommand(played, nodes, (host) => probeSearchedNode(host, retiring));
+  console.log(`without Pulumi: an empty command on every node takes ${empty}, the preview's one command ${search}`);
 }
 
 await main(async () => {
@@ -174,7 +185,7 @@ await main(async () => {
       console.log(costInWords(name, nodes.length, base, cost));
       isMet &&= cost.seconds - base.seconds <= wantedSeconds;
     }
-    console.log(`the floor: an empty command on every node takes ${(await measureLogIns(played, nodes)).toFixed(1)} s`);
+    await printFloors(played, nodes);
     return isMet ? 0 : 1;
   } finally {
     await Promise.all(simulators.map((simulator) => simulator.stop()));

@@ -60,12 +60,14 @@ export function hostLeftoversScript(leaving: readonly HostPatterns[], root = "")
 begun=$(date +%s) found=0 large= likely=
 late() { [ $(($(date +%s) - begun)) -ge ${searchSeconds} ]; }
 names() {
-  lines=$({ timeout 5 grep -aniE -m ${most} -e "$3" -- "$2" 2>/dev/null; echo "=$?"; } | grep -avE ${quote(`^[0-9]+:${commentPattern.slice(1)}`)} | cut -d : -f 1 | tr '\\n' ,)
+  lines= count=-1
+  for n in $({ timeout 5 grep -aniE -m ${most} -e "$3" -- "$2" 2>/dev/null; echo "=$?"; } | sed -E ${quote(`/^[0-9]+:${commentPattern.slice(1)}/d; s/:.*//`)}); do
+    lines=$lines$n, count=$((count + 1))
+  done
   case $lines in *=0,|*=1,) ;; *) printf 'unread could-not-be-read %s\\n' "\${2#"$root"}"; return ;; esac
-  lines=\${lines%=*}
-  [ -n "$lines" ] || return
-  printf 'named %s %s %s\\n' "$1" "$lines" "\${2#"$root"}"
-  found=$((found + $(printf %s "$lines" | tr -dc , | wc -c)))
+  [ $count -gt 0 ] || return
+  printf 'named %s %s %s\\n' "$1" "\${lines%=*}" "\${2#"$root"}"
+  found=$((found + count))
 }
 leftovers() {
   set --

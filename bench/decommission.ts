@@ -182,6 +182,8 @@ async function measureProgram(lab: Lab): Promise<MeasuredProgram> {
   stack.edit((text) => text.replaceAll(/, drain: \d+/g, ""));
   if (masters % 2 === 1) stack.acknowledge("even-members");
   assertSucceeded(await stack.up());
+  // the controllers were restarted to place their leases: like the preview, doctor is timed after they have settled
+  assertSucceeded(await stack.own("doctor"));
   const doctor = await stack.own("doctor");
   assertSucceeded(doctor);
   stack.drop(`master-${masters - 1}`);

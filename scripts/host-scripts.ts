@@ -51,7 +51,13 @@ import { deletionScript, evictScript } from "../providers/node-drain/drain-scrip
 import { egressProbe } from "../providers/dependents/egress-facts.ts";
 import { serverProbe, volumeProbe } from "../providers/dependents/storage-facts.ts";
 import { roomProbe, workloadProbe } from "../providers/node-drain/room/probe.ts";
-import { clusterProbe, leasesProbe } from "../providers/openshift/cluster/probe.ts";
+import {
+  clusterProbe,
+  endpointsProbe,
+  leasesProbe,
+  nodeListProbe,
+  podsProbe,
+} from "../providers/openshift/cluster/probe.ts";
 import { sdnProbe } from "../providers/openshift/cluster/sdn.ts";
 import { etcdBinariesScript } from "../providers/openshift/etcd/binaries.ts";
 import { surveyScript } from "../providers/openshift/etcd/member-survey.ts";
@@ -131,6 +137,9 @@ export const hostScripts = (): Record<string, string> => ({
   surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
   clusterProbe: clusterProbe([sampleHost, "a", "b", "c", "d"]),
+  nodeListProbe: nodeListProbe(),
+  endpointsProbe: endpointsProbe(),
+  podsProbe: podsProbe(sampleHost, sampleHost),
   sdnProbe: sdnProbe(),
   profileProbe: profileProbe({
     certificates: ["/a.crt"],

@@ -1,12 +1,12 @@
 /** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
 import type { ChangedFacts } from "../lifecycle/look.ts";
 import type { StepContext } from "../lifecycle/session.ts";
-import { clusterFacts, type ClusterFacts } from "../openshift/cluster/facts.ts";
+import { type PodFacts, clusterFacts, type ClusterFacts } from "../openshift/cluster/facts.ts";
 import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
-import { clusterProbe } from "../openshift/cluster/probe.ts";
+import { endpointsProbe, nodeListProbe, podsProbe } from "../openshift/cluster/probe.ts";
 import { addressInChange } from "../openshift/host/change-hosts.ts";
 import type { FileReplacement } from "../openshift/host/facts.ts";
-import { nodeNames } from "../openshift/host/identity.ts";
+import { nodeNameOf } from "../openshift/host/identity.ts";
 import { encodeLike, originalBytes, replaceFile } from "../remote/host/files.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
@@ -85,15 +85,22 @@ export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
 /** A command of `oc`, as system:admin. */
 export const ocAsAdmin = (args: readonly string[]): string => `${ocEnvironment} ${sh`oc ${args}`}`;
 
-/** Nodes, endpoints, and the pods of these hosts. @throws Error when a part of it could not be asked */
-export async function lookAtCluster(
-  context: StepContext,
-  host: string,
-  leaving: readonly string[] = [],
-): Promise<Omit<ClusterFacts, "controllers">> {
-  const probe = clusterProbe(leaving, nodeNames(leaving, context.change), false);
+/** The cluster's Nodes, queried through `host`. This and the next two throw an Error if the query fails. */
+export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
+  (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;
+
+/** The endpoints of the `kubernetes` Service. */
+export const queryEndpoints = async (context: StepContext, host: string): Promise<ClusterFacts["endpoints"]> =>
+  (await queryCluster(context, host, endpointsProbe(), "endpoints")).endpoints;
+
+export async function queryPods(context: StepContext, host: string, node: string): Promise<readonly PodFacts[]> {
+  const probe = podsProbe(node, nodeNameOf(node, context.change));
+  return (await queryCluster(context, host, probe, `pods:${node}`)).pods[node] ?? [];
+}
+
+async function queryCluster(context: StepContext, host: string, probe: string, part: string): Promise<ClusterFacts> {
   const stdout = await askForOutput(context, host, probe, "asking the cluster", 90);
-  const facts = withDeclaredNames(clusterFacts(stdout), context.change);
+  const facts = withDeclaredNames(clusterFacts(stdout, [part]), context.change);
   if (facts.unknown.length > 0)
     throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
   return facts;

@@ -2,7 +2,7 @@
 import {
   type StepContext,
   hostOfChange,
-  lookAtCluster,
+  queryNodes,
   ocAsAdmin,
   permitChange,
   waitForAnswer,
@@ -89,9 +89,9 @@ const awaitNode = (
     `the Node ${step.node} ${what}`,
     nodeSeconds,
     async () => {
-      const cluster = await lookAtCluster(context, step.host).catch(messageOf);
-      if (typeof cluster === "string") return { seen: cluster };
-      const node = cluster.nodes.find(({ name }) => name === step.node);
+      const nodes = await queryNodes(context, step.host).catch(messageOf);
+      if (typeof nodes === "string") return { seen: nodes };
+      const node = nodes.find(({ name }) => name === step.node);
       return node && isSo(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
     },
     2,

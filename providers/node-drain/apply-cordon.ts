@@ -1,5 +1,5 @@
 /** Nodes are made unschedulable, and schedulable again. */
-import { type StepContext, hostOfChange, lookAtCluster, ocAsAdmin } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, queryNodes, ocAsAdmin } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 
@@ -8,7 +8,7 @@ export async function cordonNode(context: StepContext, step: Step<"cordon">): Pr
     what: `making ${step.node} unschedulable`,
     deadline: 60,
   });
-  if (!(await lookAtCluster(context, step.host)).nodes.some((node) => node.name === step.node && node.unschedulable))
+  if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
     throw new Error(`${step.node} is still schedulable after oc adm cordon`);
 }
 
@@ -18,10 +18,6 @@ export async function uncordonNode(context: StepContext, through: string, node: 
     what: `making ${node} schedulable again`,
     deadline: 60,
   });
-  if (
-    !(await lookAtCluster(context, through)).nodes.some(
-      (candidate) => candidate.name === node && !candidate.unschedulable,
-    )
-  )
+  if (!(await queryNodes(context, through)).some((candidate) => candidate.name === node && !candidate.unschedulable))
     throw new Error(`${node} is still unschedulable after oc adm uncordon`);
 }

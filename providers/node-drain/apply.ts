@@ -1,6 +1,6 @@
 /** Drains a node, reports what it waits for, and names what blocks it. */
 import { PassThrough } from "node:stream";
-import { type StepContext, hostOfChange, lookAtCluster, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, queryPods, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
@@ -47,8 +47,7 @@ export async function deleteFinishedPods(
   }
   const uids = new Set(pods.map(({ uid }) => uid));
   await waitForAnswer(context, `the finished pods of ${node} are gone`, endingSeconds, async () => {
-    const { pods: now } = await lookAtCluster(context, host, [node]);
-    const left = (now[node] ?? []).filter((pod) => isFinished(pod) && uids.has(pod.uid));
+    const left = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
     return left.length === 0 ? { done: true } : { seen: firstFew(left.map(namespacedName)) };
   }).catch(async (error: unknown) => {
     await permitChange(context);
@@ -147,7 +146,7 @@ async function lookAtPodsLeft(
   context: StepContext,
   { host, node, pinned }: DrainStep,
 ): Promise<{ pods: readonly PodFacts[]; budgets: BudgetFacts | Unknown }> {
-  const pods = ((await lookAtCluster(context, host, [node])).pods[node] ?? []).filter((pod) => mustMove(pod, pinned));
+  const pods = (await queryPods(context, host, node)).filter((pod) => mustMove(pod, pinned));
   if (pods.length === 0) return { pods, budgets: { unknown: "no pod is left" } };
   return { pods, budgets: await askForBudgets(hostOfChange(context, host), [node], context.change) };
 }

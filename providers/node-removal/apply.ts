@@ -1,5 +1,5 @@
 /** The Node of a leaving host is deleted, and stays away. */
-import { disableService, hostOfChange, lookAtCluster, ocAsAdmin, type StepContext } from "../change/apply-context.ts";
+import { disableService, hostOfChange, queryNodes, ocAsAdmin, type StepContext } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
@@ -35,6 +35,6 @@ export async function deleteNode(context: StepContext, step: Step<"delete-node">
   await hostOfChange(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
   // a kubelet that nobody could stop gets the time to register again; the resource's closing look sees it once more
   if (step.unstopped === true) await waitSeconds(2);
-  if ((await lookAtCluster(context, step.host)).nodes.some((node) => node.name === step.node))
+  if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))
     throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);
 }

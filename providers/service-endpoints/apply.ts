@@ -1,5 +1,5 @@
 /** Takes an API's address out of the `kubernetes` service, and waits until only the staying masters are in it. */
-import { type StepContext, hostOfChange, lookAtCluster, waitForAnswer } from "../change/apply-context.ts";
+import { type StepContext, hostOfChange, queryEndpoints, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { ocExports } from "../openshift/cluster/oc-environment.ts";
 import { etcdShell } from "../openshift/etcd/shell.ts";
@@ -10,7 +10,7 @@ import { messageOf } from "../text/refusal.ts";
 /** The APIs take a stopped one's address out themselves, at once or when its lease ends. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
   await waitForAnswer(context, "the kubernetes service names exactly the masters that stay", 90, async () => {
-    const addresses = (await lookAtCluster(context, step.host)).endpoints.addresses.toSorted();
+    const addresses = (await queryEndpoints(context, step.host)).addresses.toSorted();
     return addresses.join() === step.addresses.toSorted().join()
       ? { done: true }
       : { seen: addresses.join(", ") || "none" };

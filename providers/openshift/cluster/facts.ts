@@ -56,11 +56,11 @@ export interface ClusterFacts {
 const masterLabel =
   /[[{ ,"](?:node-role\.kubernetes\.io\/(?:master|control-plane)"?:|openshift\.io\/role"?: ?"?master\b)/;
 
-/** Facts from `clusterProbe`. */
-export function clusterFacts(stdout: string): ClusterFacts {
+/** Facts from `clusterProbe`. @param required the parts that the answer must have */
+export function clusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = answerParts(stdout);
   const rows = (name: string) => partLines(parts.get(name)).map((line) => line.split("|"));
-  const missing = ["nodes", "endpoints"].filter((name) => !parts.has(name)).map((name) => `${name}: no answer`);
+  const missing = required.filter((name) => !parts.has(name)).map((name) => `${name}: no answer`);
   const unknown = [...parts]
     .filter(([name, part]) => part.state !== 0 && name !== "leaders" && name !== "leases")
     .map(([name, part]) => `${name}: ${partInBrief(part)}`)

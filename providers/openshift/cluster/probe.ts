@@ -51,20 +51,27 @@ pods_of() { [ $code = 0 ] || { printf '%s\\n' "$all" | tail -n 2; return $code; 
 ${parts((node) => `pods_of ${quote(node)}`)}`;
 }
 
+const podRows = `{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
+const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"|"}{.spec.taints}{"|"}{.metadata.annotations.${returnedAnnotation}}{"\\n"}{end}`;
+const endpointRows =
+  '{range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}';
+
+const nodesPart = `checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}`;
+const endpointsPart = `checked endpoints o get endpoints kubernetes -n default -o ${quote(`jsonpath=${endpointRows}`)}`;
+const podsParts = (hosts: readonly string[], names: Readonly<Record<string, string>>): string =>
+  podsOfNodesShell(hosts, names, (first) => `jsonpath={range .items[*]}${first}${podRows}`, "{.spec.nodeName}");
+
 /**
  * What the cluster says of itself, asked on one master as system:admin. `leaving` hosts' pods are listed too.
  * @param nodes names of their Nodes, where those are others
  */
-export function clusterProbe(
-  leaving: readonly string[],
-  nodes: Readonly<Record<string, string>> = {},
-  withLeases = true,
-): string {
-  const pods = `{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.metadata.ownerReferences[?(@.controller)].kind}{"|"}{.metadata.annotations.kubernetes\\.io/config\\.mirror}{"|"}{.spec.volumes[*].emptyDir}{"|"}{.status.phase}{"|"}{.metadata.uid}{"|"}{.metadata.ownerReferences[?(@.controller)].name}{"\\n"}{end}`;
-  const nodeRows = `{range .items[*]}{.metadata.name}{"|"}{.spec.unschedulable}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"|"}{.status.addresses[?(@.type=="InternalIP")].address}{"|"}{.metadata.creationTimestamp}{"|"}{.metadata.labels}{"|"}{.status.addresses[*].address}{"|"}{.status.nodeInfo.machineID}{"|"}{.spec.taints}{"|"}{.metadata.annotations.${returnedAnnotation}}{"\\n"}{end}`;
-  const nodesAndEndpoints = `checked nodes o get nodes -o ${quote(`jsonpath=${nodeRows}`)}
-checked endpoints o get endpoints kubernetes -n default -o ${quote('jsonpath={range .subsets[*]}{range .addresses[*]}{.ip}{" "}{end}{"|"}{range .ports[*]}{.name}={.port}{" "}{end}{"\\n"}{end}')}`;
-  const leasesAndPods = `${withLeases ? askLeases : ""}
-${podsOfNodesShell(leaving, nodes, (first) => `jsonpath={range .items[*]}${first}${pods}`, "{.spec.nodeName}")}`;
-  return scriptInParts(`${clusterShell}\n${sideBySide(nodesAndEndpoints, leasesAndPods)}`);
-}
+export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
+  scriptInParts(
+    `${clusterShell}\n${sideBySide(`${nodesPart}\n${endpointsPart}`, `${askLeases}\n${podsParts(leaving, nodes)}`)}`,
+  );
+
+/** Single parts of `clusterProbe`, for a step that verifies its own effect. */
+export const nodeListProbe = (): string => scriptInParts(`${clusterShell}\n${nodesPart}`);
+export const endpointsProbe = (): string => scriptInParts(`${clusterShell}\n${endpointsPart}`);
+export const podsProbe = (host: string, nodeName: string): string =>
+  scriptInParts(`${clusterShell}\n${podsParts([host], { [host]: nodeName })}`);

@@ -8,7 +8,7 @@ import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/ret
 import { type FakeApiOptions, withFakeApi } from "../../dependents/fake-api.ts";
 import { PlayedHost } from "../../openshift/played-host.ts";
 
-const master = "master-3.example.com";
+const retiredMaster = "master-3.example.com";
 const played = new PlayedHost(["mktemp"]);
 after(() => played.remove());
 
@@ -16,13 +16,13 @@ const configMaps = [
   { namespace: "openshift-web-console", name: "webconsole-config" },
   { namespace: "openshift-console", name: "console-config" },
   { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
-].map((metadata) => ({ kind: "ConfigMap", metadata, data: { config: `url: https://${master}:8443\n` } }));
+].map((metadata) => ({ kind: "ConfigMap", metadata, data: { config: `url: https://${retiredMaster}:8443\n` } }));
 
 const search = (objects: typeof configMaps, options: FakeApiOptions = {}) =>
   withFakeApi(objects, options, async (url) => {
     played.fake("oc", `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`);
-    const { stdout } = await played.run(clusterLeftoversScript([hostPatterns(master, "192.168.55.21")]));
-    return clusterLeftovers(stdout, [master]);
+    const { stdout } = await played.run(clusterLeftoversScript([hostPatterns(retiredMaster, "192.168.55.21")]));
+    return clusterLeftovers(stdout, [retiredMaster]);
   });
 
 for (const count of [0, 1, 3])

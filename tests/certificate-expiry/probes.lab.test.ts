@@ -1,14 +1,12 @@
 /** The probes of `doctor` in a real shell, with the lab's kubectl against a stand-in API. */
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
-import { join } from "node:path";
 import { after, it } from "node:test";
-import { kubernetesFolder } from "../../lab/kubernetes.ts";
 import type { CertificateList } from "../../providers/certificate-expiry/facts.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import type { Unknown } from "../../providers/openshift/host/facts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { type ApiObject, type FakeApiOptions, withFakeApi } from "../dependents/fake-api.ts";
+import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from "../dependents/fake-api.ts";
 import { selfSignedPem } from "../openshift/master/self-signed.ts";
 import { PlayedHost } from "../openshift/played-host.ts";
 
@@ -23,7 +21,7 @@ const host = {
 
 const throughApi = <T>(objects: readonly object[], probe: () => Promise<T>, options: FakeApiOptions = {}): Promise<T> =>
   withFakeApi(objects as ApiObject[], options, (url) => {
-    played.fake("oc", `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`);
+    played.fake("oc", kubectlScript(url));
     return probe();
   });
 

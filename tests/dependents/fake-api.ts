@@ -2,6 +2,8 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { kubernetesFolder } from "../../lab/kubernetes.ts";
 import { groupBy } from "../../providers/collections.ts";
 
 export interface ApiObject {
@@ -86,3 +88,7 @@ export async function withFakeApi<T>(
     server.close();
   }
 }
+
+/** A script for a played host's `oc`: the lab's kubectl, which talks to the API at `url`. */
+export const kubectlScript = (url: string): string =>
+  `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`;

@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
-import { kubernetesFolder } from "../../lab/kubernetes.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { ifKnown } from "../../providers/openshift/host/facts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
@@ -14,7 +13,7 @@ import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { PlayedHost } from "../openshift/played-host.ts";
 import { masterName, nodeName, oneLineOf, refusalOfUp } from "../simulation/support.ts";
-import { type ApiObject, type FakeApiOptions, withFakeApi } from "./fake-api.ts";
+import { type ApiObject, type FakeApiOptions, kubectlScript, withFakeApi } from "./fake-api.ts";
 
 /** Runs the probes on a master whose name server knows `files.example.com` as node-1. */
 async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptions = {}) {
@@ -23,7 +22,7 @@ async function collectFacts(objects: readonly ApiObject[], options: FakeApiOptio
   const { probes } = sshDriver;
   try {
     return await withFakeApi(objects, options, async (url) => {
-      played.fake("oc", `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`);
+      played.fake("oc", kubectlScript(url));
       played.fake("getent", `[ "$2" = files.example.com ] && echo "${site.node(1).address} STREAM $2"`);
       const room = await probes.capacity(host);
       return { room, storage: await probes.storage(host, ifKnown(room)), egress: await probes.egress(host) };

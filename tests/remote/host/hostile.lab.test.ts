@@ -178,7 +178,7 @@ describe("an rc file that prints", () => {
   const expected =
     /the log-in shell there prints something before any command has run: .*; nothing was done; make its rc file .* silent/;
 
-  it("is told, with its words, before anything is changed; the lock is not taken for held", async () => {
+  it("is reported with its output before anything is changed, and is not mistaken for a held lock", async () => {
     const home = join(sshd.folder, "home");
     mkdirSync(home);
     writeFileSync(join(home, ".bashrc"), "echo 'Welcome to \x1b[31mthe machine'\n");

@@ -1,11 +1,9 @@
 /** The search of the consoles' ConfigMaps, with the lab's kubectl against a stand-in API. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { after, it } from "node:test";
-import { kubernetesFolder } from "../../../lab/kubernetes.ts";
 import { hostPatterns } from "../../../providers/openshift/host/patterns.ts";
 import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/retirement-report/leftovers/cluster.ts";
-import { type FakeApiOptions, withFakeApi } from "../../dependents/fake-api.ts";
+import { type FakeApiOptions, kubectlScript, withFakeApi } from "../../dependents/fake-api.ts";
 import { PlayedHost } from "../../openshift/played-host.ts";
 
 const retiredMaster = "master-3.example.com";
@@ -20,7 +18,7 @@ const configMaps = [
 
 const search = (objects: typeof configMaps, options: FakeApiOptions = {}) =>
   withFakeApi(objects, options, async (url) => {
-    played.fake("oc", `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`);
+    played.fake("oc", kubectlScript(url));
     const { stdout } = await played.run(clusterLeftoversScript([hostPatterns(retiredMaster, "192.168.55.21")]));
     return clusterLeftovers(stdout, [retiredMaster]);
   });

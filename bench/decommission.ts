@@ -17,28 +17,29 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { everyHost, workFolder } from "../lab/cluster.ts";
 import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
-import { type LabOptions, removeLab, resetLab } from "../lab/lab.ts";
+import { removeLab, resetLab } from "../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
+import type { LabOptions } from "../lab/stack.ts";
 import { resourceChain } from "../providers/chain.ts";
 import { median, sumOf } from "../providers/collections.ts";
 import { parseEndpointStatus } from "../providers/openshift/etcd/answers.ts";
 import { timingsVariable } from "../providers/remote/machine/timings.ts";
 import { giveLeasesTo } from "../tests/lab/control-plane.ts";
 import {
+  type PulumiRun,
+  TestStack,
   askEtcdctl,
   assertSucceeded,
   makeLeader,
   memberIdsOn,
-  type PulumiRun,
   restartEtcd,
   runScriptOn,
-  TestStack,
 } from "../tests/lab/stack.ts";
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/say.ts";
-import { carefulSteps } from "./by-hand-careful.ts";
-import { firstMaster, type ManualSteps, quickSteps, vendorSteps } from "./by-hand.ts";
 import { type SecondsSpent, secondsSpentIn } from "../tools/seconds-spent.ts";
+import { carefulSteps } from "./by-hand-careful.ts";
+import { type ManualSteps, firstMaster, quickSteps, vendorSteps } from "./by-hand.ts";
 import { createEmptyStack } from "./empty-stack.ts";
 
 /** Data for the lab's etcd, until each member holds as much as one of a large cluster. */

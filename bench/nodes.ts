@@ -19,7 +19,7 @@ import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { probeSearchedNode } from "../providers/retirement-report/look.ts";
 import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { type PlayedSshHosts, playedMachineId, playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
 

@@ -5,6 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { Failed, runCommand, runTogether } from "../tools/command.ts";
 import { condaTool } from "../tools/conda.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
 import {
@@ -15,7 +16,7 @@ import {
   setupParts,
   withCommandToGoOn,
 } from "../tools/first-run.ts";
-import { Failed, cacheFolder, requireMachine, runCommand, runTogether } from "../tools/needs.ts";
+import { cacheFolder, requireMachine } from "../tools/needs.ts";
 import { showProgress, withProgress } from "../tools/say.ts";
 import { buildOutputs, everyHost, hostImage, hostPairs } from "./cluster.ts";
 import { kubernetes, makeKubernetes } from "./kubernetes.ts";

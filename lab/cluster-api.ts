@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 import { buildOutputs, everyHost } from "./cluster.ts";
 
 interface Condition {

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Failed, runCommand } from "../tools/needs.ts";
+import { Failed, runCommand } from "../tools/command.ts";
 import { withProgress } from "../tools/say.ts";
 import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
 import { askKubectl, waitHealthy } from "./health.ts";

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName } from "./cluster.ts";
 import { runInHost } from "./hosts.ts";
 import { kubernetesFolder } from "./kubernetes.ts";

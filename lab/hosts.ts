@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Failed, runCommand } from "../tools/needs.ts";
+import { Failed, runCommand } from "../tools/command.ts";
 import {
   type LabHosts,
   buildOutputs,

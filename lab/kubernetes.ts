@@ -1,12 +1,13 @@
 /** The Kubernetes that the lab's masters run, from wherever it is had soonest. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { Failed } from "../tools/command.ts";
 import { type CondaPackage, condaTool, installFromConda } from "../tools/conda.ts";
 import { downloadRelease } from "../tools/download.ts";
 import { setupParts } from "../tools/first-run.ts";
 import { firstThatWorks } from "../tools/first-way.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { Failed, cacheFolder } from "../tools/needs.ts";
+import { cacheFolder } from "../tools/needs.ts";
 import { withProgress } from "../tools/say.ts";
 
 const kubernetesPrograms = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"];

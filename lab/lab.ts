@@ -7,23 +7,23 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { parseArgs } from "node:util";
+import { Failed } from "../tools/command.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
-import { Failed } from "../tools/needs.ts";
 import { main, showProgress, withProgress } from "../tools/say.ts";
 import { buildLab } from "./build.ts";
 import {
   type LabHosts,
-  labHosts,
   domain,
   everyHost,
   isMasterName,
+  labHosts,
   sshAddress,
   workFolder,
   workerHosts,
 } from "./cluster.ts";
 import { writeDrillPrograms } from "./drill-programs.ts";
 import { oldEtcd } from "./etcd32.ts";
-import { makeFirstState, firstStateFolder } from "./golden.ts";
+import { firstStateFolder, makeFirstState } from "./golden.ts";
 import { isHealthy, lookAtLab, waitHealthy } from "./health.ts";
 import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
 import { loseMachine, newMachineFor } from "./new-machine.ts";
@@ -41,8 +41,6 @@ import {
   stackFiles,
   writeStack,
 } from "./stack.ts";
-
-export { type LabOptions, savedOptions };
 
 /**
  * Builds what is missing and starts the lab in its first state, replacing whatever an earlier run left.

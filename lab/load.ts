@@ -10,7 +10,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { messageOf } from "../providers/text/refusal.ts";
-import { runCommand } from "../tools/needs.ts";
+import { runCommand } from "../tools/command.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
 import { askSteadily } from "./steady-client.ts";
 

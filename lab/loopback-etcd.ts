@@ -8,7 +8,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Failed, runCommand } from "../tools/needs.ts";
+import { Failed, runCommand } from "../tools/command.ts";
 
 /**
  * What a command gave: the two streams apart, and as they came together (`2>&1`) when it was run once more, if it could

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Failed, runCommand } from "../tools/needs.ts";
+import { Failed, runCommand } from "../tools/command.ts";
 import { isMasterName, qualifiedName, sshAddress, stateFolder } from "./cluster.ts";
 import { askKubectl } from "./health.ts";
 import { removeOneHost, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";

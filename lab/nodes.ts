@@ -1,7 +1,7 @@
 /** A dozen worker nodes for a running lab: four with a real kubelet, and eight whose kubelet is simulated. */
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Failed, runCommand } from "../tools/needs.ts";
+import { Failed, runCommand } from "../tools/command.ts";
 import { askLabApi, hasReadyCondition, listLabNodes } from "./cluster-api.ts";
 import {
   type LabHosts,

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import { Failed, runTogether } from "../tools/command.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { Failed, runTogether } from "../tools/needs.ts";
 import { buildOutputs, isMasterName, runsKubelet } from "./cluster.ts";
 import { type OldEtcd, etcdFrom, hasOldEtcd, isOldEtcd, makeSoonestEtcd32, oldEtcd } from "./etcd32.ts";
 import { kubernetes, kubernetesFolder } from "./kubernetes.ts";

@@ -1,7 +1,7 @@
 /** One more master, as openshift-ansible's scale-up of masters (without `[lb]`) and then that of etcd leave it. */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 import { type LabHosts, everyHost, isMasterName, labHosts, qualifiedName, stateFolder } from "./cluster.ts";
 import { hostExists, runInHost, startHosts, untilBalancersSee, untilLabHas, writeTrees } from "./hosts.ts";
 import {

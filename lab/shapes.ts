@@ -1,7 +1,7 @@
 /**
  * How real clusters differ from the stock one: each shape changes what `hosts.sh` writes, and any of them go together.
  */
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 
 export const labShapes = [
   "port-443",

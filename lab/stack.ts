@@ -12,22 +12,22 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import { Failed } from "../tools/needs.ts";
-import type { LabKind } from "./golden.ts";
-import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
-import type { Shape } from "./shapes.ts";
+import { Failed } from "../tools/command.ts";
 import {
   type LabHosts,
   buildOutputs,
   domain,
+  etcdHostsIn,
   everyHost,
   isMasterName,
-  etcdHostsIn,
   labHosts,
   qualifiedName,
   sshAddress,
   workFolder,
 } from "./cluster.ts";
+import type { LabKind } from "./golden.ts";
+import { type EtcdVersion, type Programs, programsIn } from "./programs.ts";
+import type { Shape } from "./shapes.ts";
 
 /** Files of the stack; every path is absolute. */
 export const stackFiles = {

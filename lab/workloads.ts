@@ -1,8 +1,8 @@
 /** What runs on the worker nodes: the router of 3.11, an application behind it, and pods for the simulated nodes. */
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { runCommand } from "../tools/command.ts";
 import { goBuild } from "../tools/go-build.ts";
-import { runCommand } from "../tools/needs.ts";
 import { askLabApi, hasReadyCondition, labApiHost, labPkiFile, listLabPods } from "./cluster-api.ts";
 import { buildOutputs, qualifiedName, simulatedNodeHosts, stateFolder } from "./cluster.ts";
 import { untilLabHas } from "./hosts.ts";

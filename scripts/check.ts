@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { formatDuration } from "../providers/text/duration.ts";
-import { Failed, MissingRequirement, runCommand } from "../tools/needs.ts";
+import { Failed, runCommand } from "../tools/command.ts";
+import { MissingRequirement } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { hostScripts } from "./host-scripts.ts";
 

@@ -1,5 +1,5 @@
 /** `npm run demo`: on the lab where that can run, and otherwise, or with `--simulate`, on a simulated cluster. */
-import { Failed } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { whyLabCannotRun } from "./demo/lab-support.ts";
 

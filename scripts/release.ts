@@ -5,7 +5,7 @@ import { buildLab } from "../lab/build.ts";
 import { removeLab } from "../lab/lab.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { Refusal } from "../providers/text/refusal.ts";
-import { runCommand } from "../tools/needs.ts";
+import { runCommand } from "../tools/command.ts";
 import { main, withProgress } from "../tools/say.ts";
 
 const root = join(import.meta.dirname, "..");

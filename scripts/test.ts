@@ -1,6 +1,7 @@
 /** `npm test [-- PATH… | TITLE] [--watch]`: the tests that need only Node and a shell. */
 import { parseArgs } from "node:util";
-import { Failed, compiledModules } from "../tools/needs.ts";
+import { Failed } from "../tools/command.ts";
+import { compiledModules } from "../tools/needs.ts";
 import { main } from "../tools/say.ts";
 import { runQuickTests, watchQuickTests } from "./testing/run-quick.ts";
 import { selectQuickTests } from "./testing/selection.ts";

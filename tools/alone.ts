@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { locked } from "../providers/remote/machine/process-lock.mjs";
-import { cacheFolder, stopSignal } from "./needs.ts";
+import { stopSignal } from "./command.ts";
+import { cacheFolder } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
 /** Runs `work` once no other run on this machine is `doing` the same, and shows that it waits. */

@@ -2,7 +2,8 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { runAlone } from "./alone.ts";
-import { Failed, cacheFolder, hasGo, runCommand } from "./needs.ts";
+import { Failed, runCommand } from "./command.ts";
+import { cacheFolder, hasGo } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
 export interface CondaPackage {

@@ -4,7 +4,8 @@ import { createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from "no
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { runAlone } from "./alone.ts";
-import { Failed, cacheFolder, hasGo, runCommand, stopSignal } from "./needs.ts";
+import { Failed, runCommand, stopSignal } from "./command.ts";
+import { cacheFolder, hasGo } from "./needs.ts";
 
 export interface ReleaseArchive {
   /** Of a `.tar.gz`. */

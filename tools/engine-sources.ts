@@ -12,9 +12,10 @@ import {
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isCheckout } from "../providers/text/own-command.ts";
+import { Failed, runCommand, runTogether } from "./command.ts";
 import { requireAnswer } from "./download.ts";
 import { goBuild } from "./go-build.ts";
-import { Failed, cacheFolder, hasGo, runCommand, runTogether } from "./needs.ts";
+import { cacheFolder, hasGo } from "./needs.ts";
 
 // Where an engine comes from when PATH has none. All of these return a folder that holds `pulumi` and its Node language
 // host, or throw `Failed` or `MissingRequirement`.

@@ -4,6 +4,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { isCheckout } from "../providers/text/own-command.ts";
+import { Failed } from "./command.ts";
 import {
   DYNAMIC_PROVIDER,
   ENGINE_VERSION,
@@ -14,7 +15,7 @@ import {
   isExecutable,
   sdkFolder,
 } from "./engine-sources.ts";
-import { Failed, MissingRequirement, compiledModules, isVersionAtLeast } from "./needs.ts";
+import { MissingRequirement, compiledModules, isVersionAtLeast } from "./needs.ts";
 import { showProgress, withProgress } from "./say.ts";
 
 /** The oldest, and the first too new, that is accepted on PATH. Older ones have faults in `refresh --run-program`. */

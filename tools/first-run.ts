@@ -1,5 +1,6 @@
 /** Announces what a first run has to build, with its time and disk space, and how to go on after a failure. */
-import { Failed, cacheFolder } from "./needs.ts";
+import { Failed } from "./command.ts";
+import { cacheFolder } from "./needs.ts";
 
 interface SetupCost {
   minutes: number;

@@ -1,4 +1,4 @@
-import { Failed } from "./needs.ts";
+import { Failed } from "./command.ts";
 import { showProgress } from "./say.ts";
 
 /**

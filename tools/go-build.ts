@@ -1,7 +1,8 @@
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { runAlone } from "./alone.ts";
-import { OLDEST_GO, cacheFolder, requireMachine, runCommand } from "./needs.ts";
+import { runCommand } from "./command.ts";
+import { OLDEST_GO, cacheFolder, requireMachine } from "./needs.ts";
 import { withProgress } from "./say.ts";
 
 export interface GoProgram {

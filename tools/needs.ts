@@ -3,8 +3,6 @@ import { existsSync, statfsSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 
-export { Failed, runCommand, type ProcessOptions, stopSignal, runTogether } from "./command.ts";
-
 /** Something this machine has not got; the message is one sentence: what is missing, what to do. */
 export class MissingRequirement extends Error {
   override readonly name = "Missing";

@@ -1,8 +1,9 @@
 /** The inventory is edited, committed, and cleared of a retired host's variables, on this machine or on another. */
 import { homedir } from "node:os";
 import { posix } from "node:path";
-import { type StepContext, hostOfChange, keptCopyPath } from "../change/apply-context.ts";
+import { hostOfChange, keptCopyPath } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { placeOfHostVars } from "../openshift/inventory/facts.ts";
 import { commitScript } from "../openshift/inventory/git.ts";
 import { encodeLike, originalBytes, replaceFile } from "../remote/host/files.ts";

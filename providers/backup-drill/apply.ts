@@ -1,6 +1,7 @@
 /** The drill as a step of a run. */
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { backUp } from "../master-backup/apply.ts";
 import { stayingAs } from "../openshift/host/change-hosts.ts";
 import type { RemoteHost } from "../remote/host/host.ts";

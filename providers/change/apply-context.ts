@@ -16,8 +16,6 @@ import { withDeclaredNames } from "./host-names.ts";
 import type { Step, Steps } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
-export type { StepContext };
-
 /** A host of the change by its name, wherever it is declared. */
 export function hostOfChange(context: StepContext, name: string): RemoteHost {
   const { inventory } = context.change.settings;

@@ -1,7 +1,8 @@
 /** Checks after the last restart that the cluster works as before. It reports, and never fails the run. */
-import { type StepContext, askForOutput, waitForAnswer } from "../change/apply-context.ts";
+import { askForOutput, waitForAnswer } from "../change/apply-context.ts";
 import { withLeavingNodes } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { hostNamesOf, leavingAs, stayingMasters } from "../openshift/host/change-hosts.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type ProofFacts, proofFacts, proofProbe } from "./facts.ts";

@@ -1,7 +1,8 @@
 /** Joins a master's member to etcd, and proves it as far as the others. */
-import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { revisionOf } from "../openshift/etcd/member-survey.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { sh } from "../text/quote.ts";

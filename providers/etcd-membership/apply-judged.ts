@@ -1,6 +1,6 @@
 /** Judges a member's removal anew: the preview may be minutes old, and earlier removals have changed the facts. */
-import type { StepContext } from "../change/apply-context.ts";
 import { observedMembers, stayingEtcd } from "../change/members.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import type { ObservedMember } from "../openshift/etcd/quorum.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import type { Refusal } from "../text/refusal.ts";

@@ -1,6 +1,7 @@
 /** Moves etcd's leadership away from a member that leaves. */
-import { type StepContext, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { permitChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { isNotOffered, reasonIn } from "../openshift/etcd/answers.ts";
 import { quorum, quorumState } from "../openshift/etcd/quorum.ts";
 import { RemoteError } from "../remote/host/errors.ts";

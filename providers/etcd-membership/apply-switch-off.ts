@@ -1,5 +1,6 @@
 /** Switches a host's etcd off, so that it stays off. */
-import { type StepContext, disableService, hostOfChange } from "../change/apply-context.ts";
+import { disableService, hostOfChange } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { isReachable } from "../openshift/host/facts.ts";
 import { etcdUnit } from "../openshift/host/paths.ts";
 import { hasEtcdService } from "../openshift/master/facts.ts";

@@ -1,5 +1,6 @@
 /** Asks the hosts of etcd for their current view of it. */
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { jsonListIn, parseEndpointStatus } from "../openshift/etcd/answers.ts";
 import { etcdQuestions, etcdShell } from "../openshift/etcd/shell.ts";
 import { stayingAs } from "../openshift/host/change-hosts.ts";

@@ -1,8 +1,9 @@
 /** etcd's membership: the removal of one member, judged anew, and the proof that those in it are healthy. */
-import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
 import { memberOfHost, membersFitting } from "../change/members.ts";
 import type { Step } from "../change/step.ts";
 import type { Change } from "../change/world.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { setAsideScript } from "../openshift/etcd/shell.ts";
 import { leavingHostNames, stayingAs } from "../openshift/host/change-hosts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";

@@ -1,8 +1,9 @@
 /** The step that removes old backups once this run's set can take their place. */
 import { type PruneOptions, removeExpiredBackups } from "../archive/remote/retention.ts";
 import { lastDrillsIn } from "../backup-drill/look-drills.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { takingTurns } from "../remote/machine/concurrently.ts";
 import { messageOf } from "../text/refusal.ts";
 

@@ -3,7 +3,7 @@
  * by its content, never by an exit status. On the host only the backup folder changes.
  */
 import { createHash } from "node:crypto";
-import { type Readable, PassThrough } from "node:stream";
+import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { linesByWord, parseSizeAndHash } from "../archive/archive-script.ts";
 import { type BackupPlace, backupPlace } from "../archive/names.ts";
@@ -11,8 +11,9 @@ import { fetchBackup } from "../archive/remote/fetch.ts";
 import { type ArrivedFile, megabytes } from "../archive/remote/receive.ts";
 import { orDiscard, parseAnswer } from "../archive/remote/verify-copy.ts";
 import type { DrillSummary } from "../backup-drill/report.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { type BackupOptions, backupOptions } from "../master-backup/apply.ts";
 import {
   type EndpointStatus,

@@ -1,6 +1,7 @@
 /** Restarts flanneld without docker. A master must be healthy again before the next host is touched. */
-import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { etcdQuestions, etcdShell } from "../openshift/etcd/shell.ts";
 import { staysAs } from "../openshift/host/change-hosts.ts";
 import { isReachable } from "../openshift/host/facts.ts";

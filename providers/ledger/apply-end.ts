@@ -1,7 +1,8 @@
 /** Writes the ends of operations on the masters. */
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { stayingMasters } from "../openshift/host/change-hosts.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { mostFinishedLines } from "../openshift/master/probe.ts";

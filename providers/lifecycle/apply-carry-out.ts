@@ -1,6 +1,6 @@
 /** Carries out a plan, stage by stage, and reports its progress. */
 import { stepActions } from "../chain.ts";
-import { type StepAction, type StepContext, permitChange } from "../change/apply-context.ts";
+import { type StepAction, permitChange } from "../change/apply-context.ts";
 import { type ScheduleStage, scheduleOf } from "../change/schedule.ts";
 import { stepLabel } from "../change/show.ts";
 import type { Step, Steps } from "../change/step.ts";
@@ -15,7 +15,7 @@ import { withTiming } from "../remote/machine/timings.ts";
 import type { StepPlace } from "../remote/record/run-record.ts";
 import { Refusal, messageOf } from "../text/refusal.ts";
 import { Interrupted } from "./interruption.ts";
-import type { Session } from "./session.ts";
+import type { Session, StepContext } from "./session.ts";
 
 /** Updated while the plan runs, so that whoever catches a failure knows how far it came. */
 export interface StepProgress {

@@ -1,6 +1,6 @@
 /** After a lost answer the hosts are asked whether the step is done. If not, this run never repeats it. */
 import { stepActions } from "../chain.ts";
-import type { StepAction, StepContext } from "../change/apply-context.ts";
+import type { StepAction } from "../change/apply-context.ts";
 import { isStillDue } from "../change/read-back.ts";
 import { stepLabel } from "../change/show.ts";
 import type { Step, Steps } from "../change/step.ts";
@@ -9,6 +9,7 @@ import { unknownOutcomes } from "../remote/host/errors.ts";
 import { requireEngine } from "../remote/machine/engine.ts";
 import { messageOf } from "../text/refusal.ts";
 import { type PlannedSteps, type StepProgress, carryOutSteps } from "./apply-carry-out.ts";
+import type { StepContext } from "./session.ts";
 
 /** Seconds between two looks. */
 const interval = 2;

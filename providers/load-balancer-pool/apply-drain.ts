@@ -1,5 +1,6 @@
 /** Drains servers of one haproxy: no new connections, and a wait for the open ones. */
-import { type StepContext, hostOfChange, permitChange } from "../change/apply-context.ts";
+import { hostOfChange, permitChange } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { drainScript, haproxyOutput, tellScript } from "../openshift/haproxy/scripts.ts";
 import { type PoolServer, drainLimits, runtimeCommand } from "../openshift/haproxy/switch.ts";

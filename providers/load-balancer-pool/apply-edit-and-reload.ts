@@ -1,5 +1,6 @@
 /** Files of one haproxy: edit, check, load, prove; everything back if it is not proved. */
-import { type StepContext, applyEdit, hostOfChange, keptCopyPath, permitChange } from "../change/apply-context.ts";
+import { applyEdit, hostOfChange, keptCopyPath, permitChange } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { unitShell } from "../openshift/haproxy/probe.ts";
 import {

@@ -1,6 +1,7 @@
 /** A master that stays is out of service in every load balancer while its API restarts, and comes back. */
-import { type StepContext, permitChange } from "../change/apply-context.ts";
+import { permitChange } from "../change/apply-context.ts";
 import { balancerTurns } from "../change/balancer-turns.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import type { BalancerFacts } from "../openshift/haproxy/facts.ts";
 import { tellScript } from "../openshift/haproxy/scripts.ts";
 import {

@@ -1,6 +1,6 @@
 /** Takes the leaving hosts out of the pools of one haproxy. */
-import type { StepContext } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { withWorkBeside } from "../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
 import { editLoadProve, expectServers } from "./apply-edit-and-reload.ts";

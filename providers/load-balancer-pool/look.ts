@@ -1,5 +1,6 @@
 /** One haproxy as it is now. */
-import { type StepContext, hostOfChange, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, waitForAnswer } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { askAtApiPort } from "../openshift/haproxy/api-ports.ts";
 import { serverEntries } from "../openshift/haproxy/edit.ts";
 import { type BalancerFacts, balancerFacts } from "../openshift/haproxy/facts.ts";

@@ -10,26 +10,27 @@ import { serialFiles } from "../archive/archive-entries.ts";
 import {
   type ArchiveContent,
   type ArchiveCounts,
+  type Prepared,
   etcdConfigContent,
   masterContent,
   parseCounted,
   parsePrepared,
-  type Prepared,
   prepareScript,
   streamScript,
 } from "../archive/archive-script.ts";
-import { backupPlace, type BackupKind, type BackupPlace } from "../archive/names.ts";
+import { type BackupKind, type BackupPlace, backupPlace } from "../archive/names.ts";
 import type { Encryption } from "../archive/remote/encrypt.ts";
 import { RawJson, type StoredFile } from "../archive/remote/local-archive.ts";
 import { type ArrivedFile, megabytes, receiveFile } from "../archive/remote/receive.ts";
 import { storedFileSchema, successorOfLost } from "../archive/remote/stored-sets.ts";
 import { readEntries } from "../archive/remote/tar-entries.ts";
-import { orDiscard, checkCounts, sealOnHost, storedBackup, parseAnswer } from "../archive/remote/verify-copy.ts";
+import { checkCounts, orDiscard, parseAnswer, sealOnHost, storedBackup } from "../archive/remote/verify-copy.ts";
 import { laterSetName } from "../archive/sets.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { awaitValues } from "../collections.ts";
 import type { LocalProbes } from "../lifecycle/probes.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { pathsBeyond } from "../openshift/master/pod-mounts.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";

@@ -1,6 +1,7 @@
 /** Makes the kubelet restart a master's API: by a new pod if the manifest can be edited, otherwise by `master-restart`. */
 import { posix } from "node:path";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { apiManifestPath, restartValue, withRestartAnnotation } from "../openshift/master/restart-annotation.ts";
 import { RemoteError } from "../remote/host/errors.ts";

@@ -1,14 +1,8 @@
 /** The APIs of masters that stay are restarted, one master at a time, out of the load balancers meanwhile. */
-import {
-  askForOutput,
-  hostOfChange,
-  permitChange,
-  shortPause,
-  type StepContext,
-  waitForAnswer,
-} from "../change/apply-context.ts";
+import { askForOutput, hostOfChange, permitChange, shortPause, waitForAnswer } from "../change/apply-context.ts";
 import { afterReturn } from "../change/returns.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { putBackInAllPools, takeOutOfPools } from "../load-balancer-pool/apply-out-of-service.ts";
 import { renewalsIn } from "../openshift/cluster/facts.ts";
 import { leasesProbe } from "../openshift/cluster/probe.ts";

@@ -1,8 +1,9 @@
 /** Puts credentials that were destroyed on a master back, from its archive on this machine. */
 import { posix } from "node:path";
 import { openingBy } from "../archive/remote/open-archive.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { putBackFiles, readBackup } from "../restore/apply.ts";
 import { largestCredential } from "../retirement-report/credential-paths.ts";
 import { escapeControls } from "../text/quote.ts";

@@ -1,5 +1,6 @@
 /** Removes a returning master's stale CNI file, and waits until OpenShift SDN works there. */
-import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { probeSdnPods } from "../master-health/look.ts";
 import { ocEnvironment } from "../openshift/cluster/oc-environment.ts";
 import { sdnNamespace } from "../openshift/cluster/sdn.ts";

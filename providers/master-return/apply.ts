@@ -1,16 +1,10 @@
 /** Switches a retired master on again: node service, static pods, Node. */
-import {
-  type StepContext,
-  hostOfChange,
-  queryNodes,
-  ocAsAdmin,
-  permitChange,
-  waitForAnswer,
-} from "../change/apply-context.ts";
+import { hostOfChange, ocAsAdmin, permitChange, queryNodes, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import type { EgressFacts } from "../dependents/egress-facts.ts";
 import { probeEgress } from "../dependents/look.ts";
 import { formatTakenIp, planEgressRestore } from "../dependents/remembered-egress.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { askReadiness, listeningProcess, restartSeconds } from "../master-config/apply-restart-api.ts";
 import type { ClusterNode } from "../openshift/cluster/facts.ts";
 import { patchSubnetWords } from "../openshift/cluster/host-egress.ts";

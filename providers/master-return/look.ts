@@ -1,4 +1,5 @@
 /** Reads the copies that retirements kept beside the files they edited, and what a master that comes back lacks. */
+import { isNodeRestored } from "../change/joining.ts";
 import { type LookAccess, answeringMasters } from "../change/look-access.ts";
 import type { Change, World } from "../change/world.ts";
 import { awaitValues, filterKeys, mapValues } from "../collections.ts";
@@ -7,16 +8,15 @@ import { type Unknown, ifReachable, isReachable, partText } from "../openshift/h
 import { answerPartsInOrder, largestFile, scriptInParts } from "../openshift/host/framed-answers.ts";
 import { identityOf } from "../openshift/host/identity.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
+import { hostPatterns } from "../openshift/host/patterns.ts";
 import { addressesOf } from "../openshift/host/roles.ts";
 import { type MasterFacts, isEmptyMachine } from "../openshift/master/facts.ts";
 import { type RemoteHost, askOrUnknown } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
-import { hostPatterns } from "../openshift/host/patterns.ts";
 import { haproxiesIn } from "../settings.ts";
 import { sh } from "../text/quote.ts";
 import type { KeptTexts, ReturnFacts } from "./facts.ts";
 import { hasApiManifest } from "./new-machine/files.ts";
-import { isNodeRestored } from "./plan-host.ts";
 
 /** Different copies of one file that are read, and hosts that are asked at the same time. */
 const [mostCopies, askedAtOnce] = [8, 20];

@@ -58,8 +58,6 @@ declare module "../change/step.ts" {
 
 export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
 
-export { isNodeRestored };
-
 const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
   ifKnown(forReturn?.credentials[name]);
 

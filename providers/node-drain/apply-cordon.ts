@@ -1,6 +1,7 @@
 /** Nodes are made unschedulable, and schedulable again. */
-import { type StepContext, hostOfChange, queryNodes, ocAsAdmin } from "../change/apply-context.ts";
+import { hostOfChange, ocAsAdmin, queryNodes } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 
 export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {

@@ -1,7 +1,8 @@
 /** Scales routers and the registry, and reports how far the drains of nodes came. */
-import { hostOfChange, ocAsAdmin, permitChange, type StepContext } from "../change/apply-context.ts";
+import { hostOfChange, ocAsAdmin, permitChange } from "../change/apply-context.ts";
 import { leavingNodeNames, withLeavingNodes } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { leavingHosts } from "../openshift/host/change-hosts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { countedNoun } from "../pages/layout.ts";

@@ -1,6 +1,7 @@
 /** After a blocked drain, puts the leaving masters back into service: schedulable, in their pools, controllers on. */
-import { type StepContext, permitChange } from "../change/apply-context.ts";
+import { permitChange } from "../change/apply-context.ts";
 import type { Change } from "../change/world.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { editPools } from "../load-balancer-pool/apply.ts";
 import { planBalancerReturn } from "../load-balancer-pool/plan-return.ts";
 import { withLeaving, withStaying } from "../openshift/host/change-edits.ts";

@@ -1,7 +1,8 @@
 /** Waits for pods: until they are ready again after a drain, or until the scheduler has tried them. */
-import { hostOfChange, type StepContext, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { groupBy } from "../collections.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { controllerInWords } from "./applications.ts";
 import { controllerKey, firstFew } from "./drain-rehearsal.ts";
 import type { RoomPod } from "./room/facts.ts";

@@ -1,7 +1,8 @@
 /** Drains a node, reports what it waits for, and names what blocks it. */
 import { PassThrough } from "node:stream";
-import { type StepContext, hostOfChange, queryPods, permitChange, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, permitChange, queryPods, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import type { PodFacts } from "../openshift/cluster/facts.ts";
 import type { Unknown } from "../openshift/host/facts.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";

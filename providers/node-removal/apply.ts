@@ -1,9 +1,10 @@
 /** The Node of a leaving host is deleted, and stays away. */
-import { disableService, hostOfChange, queryNodes, ocAsAdmin, type StepContext } from "../change/apply-context.ts";
+import { disableService, hostOfChange, ocAsAdmin, queryNodes } from "../change/apply-context.ts";
 import { memberOfHost, stayingEtcd } from "../change/members.ts";
 import { isLeavingNode } from "../change/nodes.ts";
 import type { Step } from "../change/step.ts";
 import { noteHeartbeats } from "../cluster-proof/apply.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { nodeNameOf } from "../openshift/host/identity.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { withWorkBeside } from "../remote/machine/concurrently.ts";

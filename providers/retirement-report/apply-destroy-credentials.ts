@@ -2,8 +2,9 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { hashFile, readManifest, tarArchivesIn } from "../archive/remote/local-archive.ts";
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { masterPaths } from "../openshift/host/paths.ts";
 import { readOwnMachineId } from "../remote/machine/local-host.ts";
 import { escapeControls, firstOfList, lastLines } from "../text/quote.ts";

@@ -1,7 +1,8 @@
 /** The final report: looks at the retired host once more, and shows and keeps the result. Changes nothing. */
-import { type StepContext, hostOfChange } from "../change/apply-context.ts";
+import { hostOfChange } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
 import { ownValue } from "../collections.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { recordedDependents } from "../openshift/host/change-hosts.ts";
 import { credentialsOf } from "./credential-table.ts";
 import { probeCredentials } from "./look-credentials.ts";

@@ -1,6 +1,7 @@
 /** Takes an API's address out of the `kubernetes` service, and waits until only the staying masters are in it. */
-import { type StepContext, hostOfChange, queryEndpoints, waitForAnswer } from "../change/apply-context.ts";
+import { hostOfChange, queryEndpoints, waitForAnswer } from "../change/apply-context.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { ocExports } from "../openshift/cluster/oc-environment.ts";
 import { etcdShell } from "../openshift/etcd/shell.ts";
 import { stayingAs, stayingMasters } from "../openshift/host/change-hosts.ts";

@@ -1,7 +1,8 @@
 /** Static pods go off and on: the manifest is moved away, and back. */
-import { askForOutput, hostOfChange, shortPause, type StepContext, waitForAnswer } from "../change/apply-context.ts";
+import { askForOutput, hostOfChange, shortPause, waitForAnswer } from "../change/apply-context.ts";
 import { withDeclaredNames } from "../change/host-names.ts";
 import type { Step } from "../change/step.ts";
+import type { StepContext } from "../lifecycle/session.ts";
 import { clusterFacts } from "../openshift/cluster/facts.ts";
 import { type Leases, leaseHolders } from "../openshift/cluster/leases.ts";
 import { leasesProbe } from "../openshift/cluster/probe.ts";

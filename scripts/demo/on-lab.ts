@@ -9,13 +9,13 @@ import { type LoadResult, loadInWords, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { ownCommand } from "../../providers/text/own-command.ts";
 import { escapeControls } from "../../providers/text/quote.ts";
+import { Failed } from "../../tools/command.ts";
 import { withCommandToGoOn } from "../../tools/first-run.ts";
-import { Failed } from "../../tools/needs.ts";
+import { demoSummary, patchBetween } from "../summary.ts";
 import { type MasterMentions, comparisonTable, mastersByPlace } from "./comparison.ts";
 import { PlanProgress } from "./passing.ts";
 import { type ProgramRun, runProgram, typedCommand } from "./program.ts";
 import { diagnosticsIn, interruptionIn, planPageIn, resourceRowIn, resourcesDueIn } from "./pulumi-output.ts";
-import { demoSummary, patchBetween } from "../summary.ts";
 import { print, printTitle } from "./screen.ts";
 
 /** @param through a master that stays */

@@ -12,8 +12,8 @@ import { installCluster, site } from "../../simulator/model/install.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";
 import { shortName } from "../../simulator/model/texts.ts";
 import { SimulatedProject, simulatedStack } from "../../simulator/pulumi-project.ts";
+import { Failed } from "../../tools/command.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
-import { Failed } from "../../tools/needs.ts";
 import { diagnosticsIn } from "./pulumi-output.ts";
 import { print, printTitle } from "./screen.ts";
 

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { codeFolder } from "../../providers/text/own-command.ts";
-import { Failed } from "../../tools/needs.ts";
+import { Failed } from "../../tools/command.ts";
 import { storyName, testFilesOf } from "./tiers.ts";
 
 export interface TestSelection {

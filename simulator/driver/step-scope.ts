@@ -1,6 +1,7 @@
 /** What a simulated step works with. */
-import { type StepContext, hostOfChange } from "../../providers/change/apply-context.ts";
+import { hostOfChange } from "../../providers/change/apply-context.ts";
 import type { Step, Steps } from "../../providers/change/step.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import type { FileReplacement } from "../../providers/openshift/host/facts.ts";
 import { nodeNameOf } from "../../providers/openshift/host/identity.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";

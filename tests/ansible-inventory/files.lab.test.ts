@@ -21,12 +21,13 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { moveHostVars, replaceInventoryFile } from "../../providers/ansible-inventory/apply.ts";
 import { askAnsibleOn } from "../../providers/ansible-inventory/look-ansible-check.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
 import { leavingHosts, stayingAs, stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { fileFromBytes } from "../../providers/openshift/host/facts.ts";
+import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import {
   type InventoryFacts,
   inventoryFacts,
@@ -38,7 +39,6 @@ import {
 import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
 import type { ScriptRunner } from "../../providers/remote/host/host.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
-import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import { sh } from "../../providers/text/quote.ts";
 import { messageOf } from "../../providers/text/refusal.ts";
 import { inventoryText, removalPlanOf } from "../change/world.ts";

@@ -10,10 +10,10 @@ import { askGit, askWorkTree, readKeptCopies } from "../../providers/ansible-inv
 import { missingMasters } from "../../providers/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { renderSteps } from "../../providers/change/show.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import {
   withHostNames,
   withLeaving,

@@ -23,11 +23,12 @@ import { askAnsibleOn } from "../../providers/ansible-inventory/look-ansible-che
 import { askWorkTree, readKeptCopies } from "../../providers/ansible-inventory/look-git.ts";
 import { missingMasters } from "../../providers/ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change } from "../../providers/change/world.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { withLeaving, withStaying } from "../../providers/openshift/host/change-edits.ts";
+import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import { asMasters } from "../../providers/openshift/host/roles.ts";
 import {
   type InventoryFacts,
@@ -37,7 +38,6 @@ import {
 } from "../../providers/openshift/inventory/facts.ts";
 import { type RemoteHost, askHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { hostPatterns } from "../../providers/openshift/host/patterns.ts";
 import { mastersOf, removalPlanOf } from "../change/world.ts";
 import { judgeInTexts as judge } from "../preflight/judged.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";

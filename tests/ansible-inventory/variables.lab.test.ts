@@ -8,7 +8,7 @@ import { hostsOfInventory } from "../../commands/init/hosts.ts";
 import { moveHostVars, replaceInventoryFile } from "../../providers/ansible-inventory/apply.ts";
 import { askForInventory } from "../../providers/ansible-inventory/look.ts";
 import { planInventory } from "../../providers/ansible-inventory/plan.ts";
-import type { StepContext } from "../../providers/change/apply-context.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { type Unreachable, isReachable } from "../../providers/openshift/host/facts.ts";
 import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../providers/openshift/inventory/facts.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";

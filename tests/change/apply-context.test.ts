@@ -1,7 +1,8 @@
 /** A step's own query of the cluster: a missing answer must not look like an empty list. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { type StepContext, queryEndpoints, queryNodes, queryPods } from "../../providers/change/apply-context.ts";
+import { queryEndpoints, queryNodes, queryPods } from "../../providers/change/apply-context.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { changeWithout, clusterParts, master, probed } from "./world.ts";
 
 const parts = clusterParts(4, [master(3)]);

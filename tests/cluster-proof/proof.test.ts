@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { type LearntFacts, nothingLearnt } from "../../providers/change/learnt.ts";
 import { noteHeartbeats, proveCluster } from "../../providers/cluster-proof/apply.ts";
 import { planProof } from "../../providers/cluster-proof/plan.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { withFirstSeen } from "../../providers/openshift/cluster/before.ts";
 import { withPlayedClock } from "../change/played-clock.ts";
 import { type Given, changeWithout, healthyWorld, master, probed, removalPlanOf, startedAt } from "../change/world.ts";

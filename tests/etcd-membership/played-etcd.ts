@@ -2,12 +2,12 @@
  * A cluster of etcd that is played, of 3.2 or 3.4: its members, who leads, and every command that changes something.
  * What it prints is what these etcds print, and goes through our own readers. The lab has real ones.
  */
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
 import { planMembership } from "../../providers/etcd-membership/plan.ts";
 import { applyStep } from "../../providers/lifecycle/apply-carry-out.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { sshDriver } from "../../providers/lifecycle/ssh-driver.ts";
 import { masterFacts } from "../../providers/openshift/master/facts.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";

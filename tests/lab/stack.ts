@@ -8,8 +8,8 @@ import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "
 import { join } from "node:path";
 import { type LabHosts, everyHost, isMasterName, labHosts, workFolder } from "../../lab/cluster.ts";
 import { containerName } from "../../lab/hosts.ts";
-import { labEnvironment, savedOptions, sshWords } from "../../lab/lab.ts";
-import { stackConfig } from "../../lab/stack.ts";
+import { labEnvironment, sshWords } from "../../lab/lab.ts";
+import { savedOptions, stackConfig } from "../../lab/stack.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 
 export interface PulumiRun {

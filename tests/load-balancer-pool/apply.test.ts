@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { afterEach, describe, it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { World } from "../../providers/change/world.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { takeOutOfPools } from "../../providers/load-balancer-pool/apply-out-of-service.ts";
 import { editPools } from "../../providers/load-balancer-pool/apply.ts";
 import { planBalancer } from "../../providers/load-balancer-pool/plan.ts";

@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { controllersAreLed } from "../../providers/master-config/apply-restart-api.ts";
 import { failureInNoTime, withPlayedClock } from "../change/played-clock.ts";
 import { master, probed, removalPlanOf } from "../change/world.ts";

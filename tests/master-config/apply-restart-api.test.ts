@@ -1,12 +1,12 @@
 /** One API's restart, on hosts and a clock that are played; the lab's tests restart real ones. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Step } from "../../providers/change/step.ts";
-import { apiManifestPath } from "../../providers/openshift/master/restart-annotation.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { restartMaster } from "../../providers/master-config/apply-restart-api.ts";
 import { planMasterConfig } from "../../providers/master-config/plan.ts";
+import { apiManifestPath } from "../../providers/openshift/master/restart-annotation.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import { replaceStops } from "../../providers/remote/host/replace-script.ts";
 import { sha256Hex } from "../../providers/text/sha256.ts";

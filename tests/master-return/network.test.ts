@@ -1,9 +1,8 @@
 /** The steps that touch the SDN, NetworkManager, ports and DNS, carried out on played hosts. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
-import type { Session } from "../../providers/lifecycle/session.ts";
+import type { Session, StepContext } from "../../providers/lifecycle/session.ts";
 import {
   awaitNetwork,
   awaitNetworkBeforeApi,

@@ -1,19 +1,18 @@
 /** An empty machine and a master's archive: tar's own archives, put back through a throw-away sshd below a folder. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { appendFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { once } from "node:events";
 import { after, before, describe, it } from "node:test";
 import type { ArchiveEntry } from "../../providers/archive/archive-entries.ts";
 import { hashFile, manifestPath } from "../../providers/archive/remote/local-archive.ts";
 import { plainTar } from "../../providers/archive/remote/open-archive.ts";
 import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
 import type { LookAccess } from "../../providers/change/look-access.ts";
-import type { MasterArchive } from "../../providers/master-return/facts.ts";
-import type { MachineSeen } from "../../providers/master-return/facts.ts";
+import type { MachineSeen, MasterArchive } from "../../providers/master-return/facts.ts";
 import { placeOnHost } from "../../providers/master-return/look-credentials.ts";
 import { knockScript } from "../../providers/master-return/new-machine/apply-first-start.ts";
 import { unpackMaster } from "../../providers/master-return/new-machine/apply.ts";

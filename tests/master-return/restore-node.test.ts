@@ -1,9 +1,8 @@
 /** The last step on a returning master's Node, carried out on a played cluster. */
 import assert from "node:assert/strict";
 import { it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
-import type { Session } from "../../providers/lifecycle/session.ts";
+import type { Session, StepContext } from "../../providers/lifecycle/session.ts";
 import { restoreNode } from "../../providers/master-return/apply.ts";
 import type { CommandOptions } from "../../providers/remote/host/host.ts";
 import { withPlayedClock } from "../change/played-clock.ts";

@@ -7,7 +7,7 @@ import type { ArchiveEntry } from "../../providers/archive/archive-entries.ts";
 import { hashFile, manifestPath } from "../../providers/archive/remote/local-archive.ts";
 import { plainTar } from "../../providers/archive/remote/open-archive.ts";
 import { readEntries } from "../../providers/archive/remote/tar-entries.ts";
-import type { StepContext } from "../../providers/change/apply-context.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { contentOfBackup } from "../../providers/master-backup/apply.ts";
 import { restoreCredentials } from "../../providers/master-return/apply-credentials.ts";
 import { lookAtCredentials } from "../../providers/master-return/look-credentials.ts";

@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Step } from "../../providers/change/step.ts";
 import type { Change, World } from "../../providers/change/world.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { planBalancer, rememberedLines } from "../../providers/load-balancer-pool/plan.ts";
 import { cordonNode } from "../../providers/node-drain/apply-cordon.ts";
 import { deleteFinishedPods, drainNode } from "../../providers/node-drain/apply.ts";

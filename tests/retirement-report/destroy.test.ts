@@ -17,11 +17,10 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Change, RememberedHosts, World } from "../../providers/change/world.ts";
 import { declaredResources } from "../../providers/lifecycle/declared-resources.ts";
-import type { Session } from "../../providers/lifecycle/session.ts";
+import type { Session, StepContext } from "../../providers/lifecycle/session.ts";
 import { planBackups } from "../../providers/master-backup/plan.ts";
 import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
 import { ifReachable, isReachable } from "../../providers/openshift/host/facts.ts";

@@ -1,9 +1,9 @@
 /** How an API's address is taken out of the `kubernetes` service, and through whom: etcd may run elsewhere. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { StepContext } from "../../providers/change/apply-context.ts";
 import { nothingLearnt } from "../../providers/change/learnt.ts";
 import type { Change } from "../../providers/change/world.ts";
+import type { StepContext } from "../../providers/lifecycle/session.ts";
 import { withStaying } from "../../providers/openshift/host/change-edits.ts";
 import { stayingHosts } from "../../providers/openshift/host/change-hosts.ts";
 import { endpointScript, withdrawEndpoint } from "../../providers/service-endpoints/apply.ts";

@@ -13,7 +13,7 @@ import { removeLab } from "../../lab/lab.ts";
 import { hasAddedNodes } from "../../lab/nodes.ts";
 import { labHostsSoFar, stackFiles } from "../../lab/stack.ts";
 import { transcriptIn } from "../../providers/remote/record/transcript.ts";
-import { Failed } from "../../tools/needs.ts";
+import { Failed } from "../../tools/command.ts";
 import { main, withProgress } from "../../tools/say.ts";
 import { prepareOnLab, withAdoptedLab } from "../lab/operations.ts";
 import { type TestStack, assertSucceeded, memberIdsByHost, runScriptOn } from "../lab/stack.ts";

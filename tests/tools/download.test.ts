@@ -6,20 +6,20 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
+  readdirSync,
   rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
-import { createServer, type RequestListener } from "node:http";
+import { type RequestListener, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { deafPort } from "../../lab/ports.ts";
-import { downloadRelease, type NetworkLimits, requireAnswer } from "../../tools/download.ts";
-import { runTogether } from "../../tools/needs.ts";
+import { runTogether } from "../../tools/command.ts";
+import { type NetworkLimits, downloadRelease, requireAnswer } from "../../tools/download.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "download-test-"));
 const cacheBefore = process.env["XDG_CACHE_HOME"];

@@ -3,8 +3,9 @@ import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, rmSync, writ
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { afterEach, beforeEach, suite, test } from "node:test";
+import { Failed } from "../../tools/command.ts";
 import { findEngine } from "../../tools/engine.ts";
-import { Failed, MissingRequirement } from "../../tools/needs.ts";
+import { MissingRequirement } from "../../tools/needs.ts";
 
 let folder = "";
 let cacheBefore: string | undefined;

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { suite, test } from "node:test";
+import { Failed } from "../../tools/command.ts";
 import { leastCost, setupAnnouncement, setupParts, withCommandToGoOn } from "../../tools/first-run.ts";
-import { Failed, MissingRequirement } from "../../tools/needs.ts";
+import { MissingRequirement } from "../../tools/needs.ts";
 
 suite("before", () => {
   test("all that is missing, with and without downloads", () => {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Failed } from "../../tools/command.ts";
 import { firstThatWorks } from "../../tools/first-way.ts";
-import { Failed, MissingRequirement } from "../../tools/needs.ts";
+import { MissingRequirement } from "../../tools/needs.ts";
 
 const fails = (error: Error) => () => Promise.reject<string>(error);
 

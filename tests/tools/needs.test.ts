@@ -5,14 +5,8 @@ import { join } from "node:path";
 import { suite, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { locked } from "../../providers/remote/machine/process-lock.mjs";
-import {
-  type MachineFacts,
-  type Requirements,
-  isVersionAtLeast,
-  requireMachine,
-  runCommand,
-  runTogether,
-} from "../../tools/needs.ts";
+import { runCommand, runTogether } from "../../tools/command.ts";
+import { type MachineFacts, type Requirements, isVersionAtLeast, requireMachine } from "../../tools/needs.ts";
 
 const right: MachineFacts = { platform: "linux", uid: 0, goVersion: () => "1.26.8", freeGiB: () => 100 };
 

@@ -1,5 +1,6 @@
 /** Prepares a new machine for the first start of its node service, and checks its ports and DNS. */
-import { type StepContext, hostOfChange, permitChange, waitForAnswer } from "../../change/apply-context.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../../change/apply-context.ts";
+import type { StepContext } from "../../lifecycle/session.ts";
 import { returningHosts } from "../../openshift/host/change-hosts.ts";
 import { unknownOutcomes } from "../../remote/host/errors.ts";
 import { askHost } from "../../remote/host/host.ts";

@@ -1,10 +1,11 @@
 /** Makes an empty machine the master that an archive is of. */
 import { posix } from "node:path";
 import { openingBy } from "../../archive/remote/open-archive.ts";
-import { type StepContext, hostOfChange } from "../../change/apply-context.ts";
+import { hostOfChange } from "../../change/apply-context.ts";
 import { afterReturn } from "../../change/returns.ts";
 import type { Step } from "../../change/step.ts";
 import { removeMember } from "../../etcd-membership/apply.ts";
+import type { StepContext } from "../../lifecycle/session.ts";
 import { takeOutOfPools } from "../../load-balancer-pool/apply-out-of-service.ts";
 import { returningHosts } from "../../openshift/host/change-hosts.ts";
 import { masterPaths } from "../../openshift/host/paths.ts";

@@ -1,7 +1,7 @@
 /** Reads the output of `masterProbe` and `nodeProbe`. Only its form is checked here; Preflight judges the rest. */
 import { filterKeys, sumOf } from "../../collections.ts";
 import { escapeControls } from "../../text/quote.ts";
-import { messageOf } from "../../text/refusal.ts";
+import { messageOf, unlessRefused } from "../../text/refusal.ts";
 import {
   type EndpointStatus,
   type ListedMember,
@@ -38,7 +38,6 @@ import {
   staticPodManifests,
 } from "../host/paths.ts";
 import { type CertificateFacts, certificateFacts } from "./certificates.ts";
-import { unlessRefused } from "../../text/refusal.ts";
 import { clientUrls } from "./config.ts";
 import { restartRequestedAt } from "./restart-annotation.ts";
 

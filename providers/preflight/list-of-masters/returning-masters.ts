@@ -1,4 +1,5 @@
 /** May a retired master come back? */
+import { isNodeRestored } from "../../change/joining.ts";
 import { type PreflightCheck, joinJudgements, refusalsFrom } from "../../change/judgement.ts";
 import { hasMember, stayingEtcd } from "../../change/members.ts";
 import { asJoining, retiredWhen } from "../../change/returns.ts";
@@ -6,7 +7,7 @@ import type { Change, World } from "../../change/world.ts";
 import { refuseEndingCertificates } from "../../etcd-membership/health.ts";
 import { objectionsOfMembers } from "../../etcd-membership/join-objections.ts";
 import { archiveDue, withoutLostMember } from "../../master-return/new-machine/plan.ts";
-import { isNodeRestored, ownMasterConfig } from "../../master-return/plan-host.ts";
+import { ownMasterConfig } from "../../master-return/plan-host.ts";
 import { planReturn } from "../../master-return/plan.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../openshift/host/change-hosts.ts";
 import { ifReachable, isReachable } from "../../openshift/host/facts.ts";

@@ -24,8 +24,8 @@ import { archivedAuthorities } from "../../../providers/archive/remote/archived-
 import { openArchive } from "../../../providers/archive/remote/open-archive.ts";
 import { readEntries } from "../../../providers/archive/remote/tar-entries.ts";
 import { handOver } from "../../../providers/certificate-authority/apply.ts";
-import type { StepContext } from "../../../providers/change/apply-context.ts";
 import type { Step } from "../../../providers/change/step.ts";
+import type { StepContext } from "../../../providers/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/openshift/host/change-edits.ts";
 import { asMasters } from "../../../providers/openshift/host/roles.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, it } from "node:test";
 import { proofProbe } from "../../../providers/cluster-proof/facts.ts";
 import { leasesProbe } from "../../../providers/openshift/cluster/probe.ts";
-import { PlayedHost } from "../../openshift/played-host.ts";
+import { PlayedHost } from "../played-host.ts";
 
 const host = new PlayedHost(["mkdir", "mktemp"]);
 after(() => host.remove());

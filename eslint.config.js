@@ -2,17 +2,17 @@ import eslint from "@eslint/js";
 import { defineConfig, globalIgnores } from "eslint/config";
 import tseslint from "typescript-eslint";
 
-/** In providers/ a file that touches hosts, files, clocks or the engine has a name that says so, or lies where all do. Everything else is pure. */
+/** In providers/, a file that touches hosts, files, clocks or Pulumi says so by its name or folder. All others are pure. */
 const effectful = [
-  "providers/**/{apply,look}*.ts",
-  "providers/{remote,archive/remote,lifecycle}/**",
-  "providers/*/resource.ts",
-  "providers/chain.ts",
+  "providers/**/{apply,collect}{,-*}.ts",
+  "providers/{remote,backup/store,engine/lifecycle}/**",
+  "providers/resources/*/resource.ts",
+  "providers/{resources/chain,actions/ssh-driver}.ts",
 ];
-/** What the engine is told, and how it calls. */
+/** The files that implement Pulumi's provider interface. */
 const engineSide = [
   "providers/{dynamic,runtime,engine-providers}.ts",
-  "providers/lifecycle/{plan-apply-resume,provider}.ts",
+  "providers/engine/lifecycle/{lifecycle,provider}.ts",
 ];
 const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
@@ -24,8 +24,8 @@ const pureInRemote = [
 /** What is pure may not touch: it is data and text, and those need no world. node:crypto is there for its hashes. */
 const effects = [
   {
-    regex: "/(remote|lifecycle)/|/(apply|look)[^/]*\\.ts$|/(resource|dynamic|runtime|engine-providers|chain)\\.ts$",
-    message: "this file is pure: effects live in apply*.ts, look*.ts, lifecycle/ and remote/",
+    regex: "/(remote|store|lifecycle)/|/(apply|collect)(-[^/]*)?\\.ts$|/(resource|chain|ssh-driver)\\.ts$",
+    message: "this file is pure: effects live in apply*.ts, collect*.ts, lifecycle/, store/ and remote/",
   },
   { group: ["@pulumi/*", "ssh2"], message: "this file is pure: it knows neither the engine nor SSH" },
   {
@@ -52,7 +52,7 @@ const impureSyntax = [
 const ssh = { group: ["ssh2"], message: "only providers/remote/ssh/ speaks SSH" };
 const engine = {
   group: ["@pulumi/pulumi"],
-  message: "only dynamic.ts, engine-providers.ts, providers/lifecycle/ and the components speak to the engine",
+  message: "only dynamic.ts, engine-providers.ts, providers/engine/lifecycle/ and the components speak to the engine",
 };
 const nodeTests = { from: "package", package: "node:test", name: ["test", "it", "describe", "suite"] };
 

@@ -7,7 +7,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { takeArchive } from "../providers/master-backup/apply.ts";
+import { takeArchive } from "../providers/backup/apply-archive.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
 import { startSshd } from "../tests/remote/sshd.ts";
 import { main, showProgress } from "../tools/say.ts";

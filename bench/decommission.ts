@@ -20,10 +20,10 @@ import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
 import { removeLab, resetLab } from "../lab/lab.ts";
 import { type LoadResult, loadInWords, startLoad } from "../lab/load.ts";
 import type { LabOptions } from "../lab/stack.ts";
-import { resourceChain } from "../providers/chain.ts";
-import { median, sumOf } from "../providers/collections.ts";
-import { parseEndpointStatus } from "../providers/openshift/etcd/answers.ts";
+import { median, sumOf } from "../providers/formats/collections.ts";
+import { parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
 import { timingsVariable } from "../providers/remote/machine/timings.ts";
+import { resourceChain } from "../providers/resources/chain.ts";
 import { giveLeasesTo } from "../tests/lab/control-plane.ts";
 import {
   type PulumiRun,

@@ -7,11 +7,11 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { flannelNetwork } from "../providers/flannel-network/resource.ts";
-import { engineProvider } from "../providers/lifecycle/provider.ts";
-import { Session } from "../providers/lifecycle/session.ts";
-import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
-import { checkSettings } from "../providers/settings.ts";
+import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import { checkSettings } from "../providers/formats/settings.ts";
+import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { playedNodeAddresses, startPlayedHosts } from "./played-hosts.ts";
 

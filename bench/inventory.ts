@@ -8,10 +8,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { editInventory } from "../providers/openshift/inventory/edit.ts";
-import { readWithAnsible, withoutAnsible } from "../tests/ansible-inventory/ansible.ts";
-import { largeInventory, largeYamlInventory } from "../tests/openshift/inventory/large.ts";
-import { dropFromInventory } from "../tests/openshift/inventory/one-file.ts";
+import { editInventory } from "../providers/formats/inventory/edit.ts";
+import { largeInventory, largeYamlInventory } from "../tests/formats/inventory/large.ts";
+import { dropFromInventory } from "../tests/formats/inventory/one-file.ts";
+import { readWithAnsible, withoutAnsible } from "../tests/resources/ansible-inventory/ansible.ts";
 import { main, showProgress } from "../tools/say.ts";
 
 const wanted = 100;

@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { formatDuration } from "../providers/formats/text/duration.ts";
 import { transcriptIn } from "../providers/remote/record/transcript.ts";
-import { formatDuration } from "../providers/text/duration.ts";
 import { nightlyRun } from "../tests/commands/sealed-run.ts";
 import { main, showProgress } from "../tools/say.ts";
 

@@ -2,11 +2,11 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planVariable } from "../providers/lifecycle/approval.ts";
-import { type PlanDocument, planSchema } from "../providers/pages/document.ts";
+import { planVariable } from "../providers/engine/lifecycle/approval.ts";
+import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
+import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { approvedVariable } from "../providers/remote/record/origin.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
-import { Refusal } from "../providers/text/refusal.ts";
 
 /** What follows `--approved`, and the other words. @throws Refusal for an `up` that shows nothing first */
 export function readApprovedOption(words: readonly string[]): { approved: string; rest: string[] } {

@@ -2,11 +2,11 @@
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
+import { manualLine } from "../providers/formats/text/manual.ts";
+import { manualPlaceByCode } from "../providers/formats/text/refusal-codes.ts";
+import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
-import { manualLine } from "../providers/text/manual.ts";
-import { manualPlaceByCode } from "../providers/text/refusal-codes.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { type OwnCommandName, usageOf } from "./help.ts";
 import type { StackOptions } from "./stack-settings.ts";
 

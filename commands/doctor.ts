@@ -1,23 +1,23 @@
 /** `doctor`: are the masters healthy and alike, and could one be retired tonight? It changes nothing. */
 import { parseArgs } from "node:util";
-import { lastCompleteBackups } from "../providers/archive/remote/stored-sets.ts";
-import { lastDrillsIn } from "../providers/backup-drill/look-drills.ts";
-import { collectCertificateReport } from "../providers/certificate-expiry/look.ts";
-import { withSeenNames } from "../providers/change/host-names.ts";
-import { Session } from "../providers/lifecycle/session.ts";
-import { sharedFactProbes, sharedSearchProbes } from "../providers/lifecycle/shared-probes.ts";
-import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
-import { usualSeconds } from "../providers/lifecycle/usual-seconds.ts";
-import { collectProfiles } from "../providers/master-comparison/look.ts";
-import { addressesOf } from "../providers/openshift/host/roles.ts";
-import { standingNow } from "../providers/pages/cluster-standing.ts";
-import { preflight } from "../providers/preflight/resource.ts";
-import { leavingPatterns } from "../providers/retirement-report/findings.ts";
-import { Refusal } from "../providers/text/refusal.ts";
+import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { lastDrillsIn } from "../providers/backup/drill/collect-last-drills.ts";
+import { lastCompleteBackups } from "../providers/backup/store/stored-sets.ts";
+import { collectCertificateReport } from "../providers/checks/collect-certificates.ts";
+import { leavingPatterns } from "../providers/checks/leftovers/findings.ts";
+import { collectProfiles } from "../providers/checks/master-comparison/collect.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import { sharedFactProbes, sharedSearchProbes } from "../providers/engine/lifecycle/shared-probes.ts";
+import { usualSeconds } from "../providers/engine/lifecycle/step-durations.ts";
+import { withSeenNames } from "../providers/engine/model/host-names.ts";
+import { standingNow } from "../providers/engine/pages/cluster-status.ts";
+import { addressesOf } from "../providers/formats/roles.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/say.ts";
 import {
-  chosenForm,
   type DocumentForm,
+  chosenForm,
   documentIn,
   endWithManualLine,
   formOptions,

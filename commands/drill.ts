@@ -1,18 +1,18 @@
 /** `drill`: boots a set of backups on this machine, closed off, and tells on one page what came up. */
 import { parseArgs } from "node:util";
-import { openingBy } from "../providers/archive/remote/open-archive.ts";
-import { type DrillOutcome, drillBackups } from "../providers/backup-drill/apply-drill.ts";
-import { type DrillReport, notTriedReport } from "../providers/backup-drill/report.ts";
-import { Session } from "../providers/lifecycle/session.ts";
-import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
-import { withRole } from "../providers/openshift/host/roles.ts";
+import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { type DrillOutcome, drillBackups } from "../providers/backup/drill/apply-drill.ts";
+import { type DrillReport, notTriedReport } from "../providers/backup/drill/report.ts";
+import { openingBy } from "../providers/backup/store/open-archive.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import { withRole } from "../providers/formats/roles.ts";
+import { declaredHosts } from "../providers/formats/settings.ts";
+import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { declaredHosts } from "../providers/settings.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
 import { showProgress } from "../tools/say.ts";
 import {
-  chosenForm,
   type DocumentForm,
+  chosenForm,
   documentIn,
   endWithManualLine,
   formOptions,

@@ -2,8 +2,8 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { sha256Hex } from "../providers/formats/text/sha256.ts";
 import type { RunSummary } from "../providers/remote/record/read.ts";
-import { sha256Hex } from "../providers/text/sha256.ts";
 import type { RunBackup, RunEvidence } from "./documents/record-html.ts";
 import { type JournalLines, linesOfRuns, proveRecord, withDetails } from "./recorded-lines.ts";
 

@@ -6,12 +6,12 @@ import {
   isReturn,
   isUnfinished,
   listOperations,
-} from "../providers/ledger/ledger.ts";
-import { parseLedger } from "../providers/ledger/parse.ts";
-import { type RequestedOperation, requestsOf } from "../providers/ledger/requests.ts";
-import { addressesOfInput } from "../providers/change/inputs.ts";
-import { type Settings, checkSettings } from "../providers/settings.ts";
-import { firstOfList } from "../providers/text/quote.ts";
+} from "../providers/engine/ledger/ledger.ts";
+import { parseLedger } from "../providers/engine/ledger/parse.ts";
+import { type RequestedOperation, requestsOf } from "../providers/engine/ledger/requests.ts";
+import { addressesOfInput } from "../providers/engine/model/inputs.ts";
+import { type Settings, checkSettings } from "../providers/formats/settings.ts";
+import { firstOfList } from "../providers/formats/text/quote.ts";
 
 /** The JSON that a pulumi command prints. */
 export type PulumiQuestion = (...words: readonly string[]) => Promise<unknown>;

@@ -1,14 +1,14 @@
 /** `lock show | clear`: shows who holds the lock on each master, and clears it if its owner is proved gone. */
 import { parseArgs } from "node:util";
-import { ownLogInOf } from "../providers/change/log-ins.ts";
+import { ownLogInOf } from "../providers/engine/model/logins.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
+import { messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { clearHostLock, lookAtHostLock } from "../providers/remote/lock/look.ts";
+import { clearHostLock, lookAtHostLock } from "../providers/remote/lock/inspect.ts";
 import { lockPath } from "../providers/remote/lock/script.ts";
 import { showLock } from "../providers/remote/lock/status.ts";
 import { judgingMachine } from "../providers/remote/machine/process.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
-import { escapeControls } from "../providers/text/quote.ts";
-import { messageOf } from "../providers/text/refusal.ts";
 import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 

@@ -1,8 +1,8 @@
 /** `migrate`: makes the state of a checkout's stack load the installed package instead. */
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { askPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
 import { stackWords, takeOption } from "./pulumi-words.ts";

@@ -1,8 +1,8 @@
 /** Finds the project's folder: the checkout, or the folder in which an installed package is used. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { isCheckout, programRoot } from "../providers/text/own-command.ts";
-import { Refusal } from "../providers/text/refusal.ts";
+import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 
 let isFolderNamed = false;

@@ -3,14 +3,14 @@ import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import type { Settings } from "../providers/formats/settings.ts";
+import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
 import { runStory, runTable } from "../providers/remote/record/show.ts";
 import { transcriptIn } from "../providers/remote/record/transcript.ts";
-import type { Settings } from "../providers/settings.ts";
-import { ownCommand } from "../providers/text/own-command.ts";
-import { escapeControls } from "../providers/text/quote.ts";
-import { Refusal } from "../providers/text/refusal.ts";
 import {
   flagOption,
   pathOption,
@@ -31,7 +31,7 @@ import {
   unreadInWords,
   withDetails,
 } from "./recorded-lines.ts";
-import { type StackOptions, passphraseVariable, openStack } from "./stack-settings.ts";
+import { type StackOptions, openStack, passphraseVariable } from "./stack-settings.ts";
 import { transcriptLines } from "./transcript-file.ts";
 
 /** Runs that are listed, and lines that are printed of one, without --all. */

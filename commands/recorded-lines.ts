@@ -1,14 +1,14 @@
 /** The lines of the record: those of this machine, and those that the hosts' journals have. */
-import { ownLogInOf } from "../providers/change/log-ins.ts";
-import { addressesOf } from "../providers/openshift/host/roles.ts";
+import { ownLogInOf } from "../providers/engine/model/logins.ts";
+import { addressesOf } from "../providers/formats/roles.ts";
+import { type Settings, declaredHosts } from "../providers/formats/settings.ts";
+import { escapeControls, firstOfList } from "../providers/formats/text/quote.ts";
 import { askHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { checkSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";
 import { type RecordedRun, type RunSummary, parseRecordLines, readRecord } from "../providers/remote/record/read.ts";
 import { Connections } from "../providers/remote/ssh/connections.ts";
-import { type Settings, declaredHosts } from "../providers/settings.ts";
-import { escapeControls, firstOfList } from "../providers/text/quote.ts";
 
 /** Bytes that are read of each journal: the newest. */
 const mostOfJournal = 4 * 2 ** 20;

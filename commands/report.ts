@@ -1,19 +1,19 @@
 /** `report`: what is left to do for the retired hosts. It checks the hosts again, and changes nothing. */
 import { parseArgs } from "node:util";
 import { z } from "zod";
-import { removalPlansFor } from "../providers/chain.ts";
-import { retiringOperations } from "../providers/follow-up/former-hosts.ts";
-import { type StoredRetirements, collectFollowUp } from "../providers/follow-up/look.ts";
-import { type FollowUpReport, followUpReport } from "../providers/follow-up/report.ts";
-import { unhideProperties } from "../providers/lifecycle/provider.ts";
-import { storedLedger } from "../providers/lifecycle/resource-ledger.ts";
-import { Session } from "../providers/lifecycle/session.ts";
-import { sshDriver } from "../providers/lifecycle/ssh-driver.ts";
-import { preflight } from "../providers/preflight/resource.ts";
-import { retirementReport } from "../providers/retirement-report/resource.ts";
-import { declaredHosts } from "../providers/settings.ts";
-import { escapeControls, firstOfList } from "../providers/text/quote.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { sshDriver } from "../providers/actions/ssh-driver.ts";
+import { type StoredRetirements, collectFollowUp } from "../providers/checks/follow-up/collect.ts";
+import { retiringOperations } from "../providers/checks/follow-up/former-hosts.ts";
+import { type FollowUpReport, followUpReport } from "../providers/checks/follow-up/report.ts";
+import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
+import { storedLedger } from "../providers/engine/lifecycle/resource-ledger.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import { declaredHosts } from "../providers/formats/settings.ts";
+import { escapeControls, firstOfList } from "../providers/formats/text/quote.ts";
+import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { removalPlansFor } from "../providers/resources/chain.ts";
+import { preflight } from "../providers/resources/preflight/resource.ts";
+import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { askPulumi } from "../tools/engine.ts";
 import { withProgress } from "../tools/say.ts";
 import {

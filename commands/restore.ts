@@ -2,15 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { backupPlace } from "../providers/archive/names.ts";
-import { openingBy } from "../providers/archive/remote/open-archive.ts";
-import { ownLogInOf } from "../providers/change/log-ins.ts";
-import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { lockAll } from "../providers/remote/lock/take-lock.ts";
-import { expandHome } from "../providers/remote/machine/home.ts";
-import { RunRecord } from "../providers/remote/record/run-record.ts";
-import { Connections } from "../providers/remote/ssh/connections.ts";
-import { type VerifiedBackup, lookAtFiles, putBackFiles, readBackup } from "../providers/restore/apply.ts";
+import { type VerifiedBackup, lookAtFiles, putBackFiles, readBackup } from "../providers/backup/restore/apply.ts";
 import {
   type FileDifference,
   chooseEntries,
@@ -18,10 +10,18 @@ import {
   differenceLine,
   restartAdvice,
   restoreFileNames,
-} from "../providers/restore/compare.ts";
-import type { Settings } from "../providers/settings.ts";
-import { escapeControls } from "../providers/text/quote.ts";
-import { Refusal } from "../providers/text/refusal.ts";
+} from "../providers/backup/restore/compare.ts";
+import { openingBy } from "../providers/backup/store/open-archive.ts";
+import { ownLogInOf } from "../providers/engine/model/logins.ts";
+import { backupPlace } from "../providers/formats/backup-names.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import type { RemoteHost } from "../providers/remote/host/host.ts";
+import { lockAll } from "../providers/remote/lock/take-lock.ts";
+import { expandHome } from "../providers/remote/machine/home.ts";
+import { RunRecord } from "../providers/remote/record/run-record.ts";
+import { Connections } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/say.ts";
 import {
   askToConfirm,

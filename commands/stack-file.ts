@@ -1,10 +1,10 @@
 /** Chooses the stack for a command that runs without the engine, and reads its configuration as the engine would. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
-import { mapValues } from "../providers/collections.ts";
-import { refuseUnreadKeys } from "../providers/settings.ts";
-import { isCheckout, programRoot } from "../providers/text/own-command.ts";
-import { Refusal, refusedAt } from "../providers/text/refusal.ts";
+import { mapValues } from "../providers/formats/collections.ts";
+import { refuseUnreadKeys } from "../providers/formats/settings.ts";
+import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
+import { Refusal, refusedAt } from "../providers/formats/text/refusal.ts";
 import { projectFileIn } from "./project.ts";
 import { isYamlMapping, readYamlMapping } from "./yaml-file.ts";
 

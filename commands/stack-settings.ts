@@ -1,8 +1,14 @@
 /** The stack's configuration for commands that run without the engine, checked as the program checks it. */
-import { filterKeys, mapValues } from "../providers/collections.ts";
-import { type Settings, checkSettings, configuredValue, settingKeys, settingsFrom } from "../providers/settings.ts";
-import { escapeControls } from "../providers/text/quote.ts";
-import { Refusal, messageOf } from "../providers/text/refusal.ts";
+import { filterKeys, mapValues } from "../providers/formats/collections.ts";
+import {
+  type Settings,
+  checkSettings,
+  configuredValue,
+  settingKeys,
+  settingsFrom,
+} from "../providers/formats/settings.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
+import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { askPulumi } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, chooseStack, readProject, readStackConfig } from "./stack-file.ts";

@@ -1,7 +1,7 @@
 /** Reads the transcript line by line: after years of nightly backups it has hundreds of megabytes. */
 import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
-import { Refusal } from "../providers/text/refusal.ts";
 
 /** Bytes. A longer line is none of ours, and is returned in pieces of this size. */
 const longestRecordLine = 2 ** 20;

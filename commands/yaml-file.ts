@@ -1,8 +1,8 @@
 /** Reads a file of Pulumi's configuration. No error quotes its content, which may be a secret. */
 import { readFileSync, statSync } from "node:fs";
 import { LineCounter, parseDocument } from "yaml";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
-import { Refusal } from "../providers/text/refusal.ts";
 
 /** Bytes; a stack with a thousand nodes has 100 KiB. */
 const largestConfiguration = 4 * 2 ** 20;

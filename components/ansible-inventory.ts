@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { ansibleInventory } from "../providers/ansible-inventory/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { ansibleInventory } from "../providers/resources/ansible-inventory/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Takes who leaves out of Ansible's inventory. */

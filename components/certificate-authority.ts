@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { certificateAuthority } from "../providers/certificate-authority/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { certificateAuthority } from "../providers/resources/certificate-authority/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Hands over what a leaving host holds of the certificate authorities. */

@@ -1,9 +1,9 @@
 /** What all resources of the chain have in common, as a program and the engine see them. */
 import * as pulumi from "@pulumi/pulumi";
 import { shim } from "../providers/dynamic.ts";
-import { declaredInputs } from "../providers/lifecycle/declared-resources.ts";
-import type { ResourceKind } from "../providers/lifecycle/resource-definition.ts";
-import type { Settings } from "../providers/settings.ts";
+import { declaredInputs } from "../providers/engine/lifecycle/declared-resources.ts";
+import type { ResourceKind } from "../providers/engine/lifecycle/resource-definition.ts";
+import type { Settings } from "../providers/formats/settings.ts";
 
 export abstract class ChainResource extends pulumi.CustomResource {
   /** What was done for each host that left. */

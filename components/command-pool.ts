@@ -4,7 +4,7 @@
  */
 import { local } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import type { CommandSettings } from "../providers/settings.ts";
+import type { CommandSettings } from "../providers/formats/settings.ts";
 import { poolCommand, poolEnvironment } from "./pool-command.ts";
 
 export interface CommandPoolArgs extends CommandSettings {

@@ -1,13 +1,13 @@
 /** The resources of a stack: those of the chain, each waiting for those that its order names. */
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
-import type { resourceChain } from "../providers/chain.ts";
-import { resourceLabel } from "../providers/change/inputs.ts";
-import { waitingOrder } from "../providers/lifecycle/declared-resources.ts";
-import { loadBalancerPool } from "../providers/load-balancer-pool/resource.ts";
-import { withPort } from "../providers/openshift/host/addresses.ts";
-import { addressesOf } from "../providers/openshift/host/roles.ts";
-import type { Settings } from "../providers/settings.ts";
+import { waitingOrder } from "../providers/engine/lifecycle/declared-resources.ts";
+import { resourceLabel } from "../providers/engine/model/inputs.ts";
+import { withPort } from "../providers/formats/addresses.ts";
+import { addressesOf } from "../providers/formats/roles.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import type { resourceChain } from "../providers/resources/chain.ts";
+import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
 import { AnsibleInventory } from "./ansible-inventory.ts";
 import { CertificateAuthority } from "./certificate-authority.ts";
 import { ChainResource } from "./chain-resource.ts";

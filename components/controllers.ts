@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { controllers } from "../providers/controllers/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { controllers } from "../providers/resources/controllers/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Switches the controllers of a leaving master off, and waits until others lead. */

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { etcdMembership } from "../providers/etcd-membership/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { etcdMembership } from "../providers/resources/etcd-membership/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Removes a leaving host's member from etcd, leadership first. */

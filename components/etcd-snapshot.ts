@@ -1,8 +1,8 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { SnapshotRecord } from "../providers/etcd-snapshot/apply.ts";
-import { etcdSnapshot } from "../providers/etcd-snapshot/resource.ts";
-import type { BackupRecord } from "../providers/master-backup/apply.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { BackupRecord } from "../providers/backup/apply-archive.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import type { SnapshotRecord } from "../providers/resources/etcd-snapshot/apply.ts";
+import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Takes a snapshot of etcd, verifies it off the host, and backs up /etc/etcd of each member. */

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { flannelNetwork } from "../providers/flannel-network/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Takes who leaves out of flannel's etcd endpoints on every host. */

@@ -1,6 +1,6 @@
 /** What a program may set itself, instead of the stack's configuration. */
 import * as pulumi from "@pulumi/pulumi";
-import { type GivenSettings, settingKeys } from "../providers/settings.ts";
+import { type GivenSettings, settingKeys } from "../providers/formats/settings.ts";
 
 /**
  * The keys of docs/configure.md, with the same names and defaults. A key that is given takes the place of the stack's

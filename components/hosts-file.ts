@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { hostsFile } from "../providers/hosts-file/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { hostsFile } from "../providers/resources/hosts-file/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Deletes the entries of retired hosts from /etc/hosts. */

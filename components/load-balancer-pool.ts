@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { loadBalancerPool } from "../providers/load-balancer-pool/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { loadBalancerPool } from "../providers/resources/load-balancer-pool/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Takes leaving masters out of the pools of one haproxy, and puts lost server lines of the others back. */

@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { BackupRecord } from "../providers/master-backup/apply.ts";
-import { masterBackup } from "../providers/master-backup/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { BackupRecord } from "../providers/backup/apply-archive.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { masterBackup } from "../providers/resources/master-backup/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Backs up the files of every master, on its host and off it. */

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { masterReturn } from "../providers/master-return/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { masterReturn } from "../providers/resources/master-return/resource.ts";
 import type { CertificateAuthority } from "./certificate-authority.ts";
 import { ChainResource } from "./chain-resource.ts";
 import type { EtcdMembership } from "./etcd-membership.ts";

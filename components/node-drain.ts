@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { nodeDrain } from "../providers/node-drain/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { nodeDrain } from "../providers/resources/node-drain/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Makes a leaving host unschedulable and drains it; disruption budgets are honoured. */

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { nodeRemoval } from "../providers/node-removal/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { nodeRemoval } from "../providers/resources/node-removal/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Switches a leaving host's node service off and deletes its Node. */

@@ -1,6 +1,6 @@
 /** Any load balancer but haproxy: what of the administrator's own commands is run, and what they are told. */
-import type { CommandSettings } from "../providers/settings.ts";
-import { sh } from "../providers/text/quote.ts";
+import type { CommandSettings } from "../providers/formats/settings.ts";
+import { sh } from "../providers/formats/text/quote.ts";
 
 /**
  * `set`, then `verify` if that succeeded, each in a shell of its own; ends with the status of the one that failed.

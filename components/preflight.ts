@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { preflight } from "../providers/preflight/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { preflight } from "../providers/resources/preflight/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Asks all hosts before anything changes, and refuses with every reason at once. It changes nothing. */

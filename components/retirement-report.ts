@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { RetirementRecord } from "../providers/retirement-report/record.ts";
-import { retirementReport } from "../providers/retirement-report/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { RetirementRecord } from "../providers/engine/pages/retirement-record.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { serviceEndpoints } from "../providers/service-endpoints/resource.ts";
-import type { Settings } from "../providers/settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { serviceEndpoints } from "../providers/resources/service-endpoints/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Waits until the `kubernetes` service names the masters that stay. */

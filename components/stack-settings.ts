@@ -1,9 +1,15 @@
 /** The stack's configuration, checked before any resource is made. */
 import * as pulumi from "@pulumi/pulumi";
+import {
+  type Settings,
+  refuseUnreadKeys,
+  settingKeys,
+  settingsFrom,
+  unknownKeys,
+} from "../providers/formats/settings.ts";
+import { type ManualPlace, manualLine } from "../providers/formats/text/manual.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
-import { type Settings, refuseUnreadKeys, settingKeys, settingsFrom, unknownKeys } from "../providers/settings.ts";
-import { manualLine, type ManualPlace } from "../providers/text/manual.ts";
-import { Refusal } from "../providers/text/refusal.ts";
 import { type ControlPlaneSettings, readerOf } from "./given-settings.ts";
 
 /** Ends the program with a sentence and no stack trace: Pulumi would spend seconds and gigabytes inspecting one. */

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Settings } from "../providers/settings.ts";
-import { staticPods } from "../providers/static-pods/resource.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { staticPods } from "../providers/resources/static-pods/resource.ts";
 import { ChainResource } from "./chain-resource.ts";
 
 /** Switches the API of a leaving master off. */

@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { formatMemberId, parseMembers } from "../providers/openshift/etcd/answers.ts";
+import { formatMemberId, parseMembers } from "../providers/formats/etcd/etcdctl-output.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/say.ts";
 import { isOldEtcd, oldEtcd } from "./etcd32.ts";

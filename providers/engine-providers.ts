@@ -1,5 +1,5 @@
 /** The providers that the engine loads. */
-import { createProviders } from "./lifecycle/provider.ts";
-import { sshDriver } from "./lifecycle/ssh-driver.ts";
+import { sshDriver } from "./actions/ssh-driver.ts";
+import { createProviders } from "./engine/lifecycle/provider.ts";
 
 export const providersByType = createProviders(sshDriver);

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { formatDuration } from "../providers/text/duration.ts";
+import { formatDuration } from "../providers/formats/text/duration.ts";
 import { Failed, runCommand } from "../tools/command.ts";
 import { MissingRequirement } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";

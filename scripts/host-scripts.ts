@@ -1,13 +1,5 @@
 /** Every script that the program composes for hosts, with sample values, for shellcheck, dash and bash. */
-import { masterContent, prepareScript, streamScript } from "../providers/archive/archive-script.ts";
-import { backupPlace } from "../providers/archive/names.ts";
-import {
-  discardScript,
-  listBackupsScript,
-  removeBackupsScript,
-  sealScript,
-  verifyScript,
-} from "../providers/archive/shell.ts";
+import { recordEndScript } from "../providers/actions/apply-record-end.ts";
 import {
   apiStartScript,
   etcdStartScript,
@@ -17,73 +9,75 @@ import {
   publishedAuthoritiesScript,
   snapshotRestoreScript,
   unpackScript,
-} from "../providers/backup-drill/boot-scripts.ts";
-import { objectsProbe } from "../providers/backup-drill/objects.ts";
-import { programCopyScript, programProbe } from "../providers/backup-drill/programs.ts";
-import { opennessProbe, sandboxScript } from "../providers/backup-drill/sandbox-script.ts";
-import { packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "../providers/certificate-authority/script.ts";
+} from "../providers/backup/drill/boot-scripts.ts";
+import { objectsProbe } from "../providers/backup/drill/objects.ts";
+import { programCopyScript, programProbe } from "../providers/backup/drill/programs.ts";
+import { opennessProbe, sandboxScript } from "../providers/backup/drill/sandbox-script.ts";
+import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/backup/restore/script.ts";
+import { roomProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
+import { budgetProbe } from "../providers/cluster/api/disruption-budgets.ts";
+import { deletionScript, evictScript } from "../providers/cluster/api/drain-script.ts";
+import { egressProbe } from "../providers/cluster/api/egress.ts";
+import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
+import { proofProbe } from "../providers/cluster/api/progress.ts";
+import { sdnProbe } from "../providers/cluster/api/sdn.ts";
+import { serverProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
+import { masterContent, prepareScript, streamScript } from "../providers/cluster/archive/script.ts";
 import {
-  hostCertificatesProbe,
-  pendingRequestsProbe,
-  secretCertificatesProbe,
-} from "../providers/certificate-expiry/facts.ts";
-import { keptProbe } from "../providers/change/undeclared-facts.ts";
-import { proofProbe } from "../providers/cluster-proof/facts.ts";
-import { rehearsalScript } from "../providers/etcd-snapshot/rehearsal-script.ts";
-import { snapshotScript, v2BackupScript } from "../providers/etcd-snapshot/snapshot-script.ts";
-import { restartAloneScript } from "../providers/flannel-network/restart-script.ts";
-import { profileProbe } from "../providers/master-comparison/profile.ts";
-import { hostsFileScript } from "../providers/hosts-file/facts.ts";
-import { lastWordsScript } from "../providers/master-config/last-words.ts";
-import { backOffsScript } from "../providers/master-config/slow-start.ts";
+  discardScript,
+  listBackupsScript,
+  removeBackupsScript,
+  sealScript,
+  verifyScript,
+} from "../providers/cluster/archive/shell.ts";
+import { destroyFilesScript } from "../providers/cluster/credentials/destroy-script.ts";
+import { credentialsScript, hashedFilesScript } from "../providers/cluster/credentials/facts.ts";
 import {
   missingFilesScript,
   putBackInHomeScript,
   usableHomesScript,
-} from "../providers/master-return/credential-scripts.ts";
-import { keptTextsProbe } from "../providers/master-return/look.ts";
-import { knockScript, resolveScript } from "../providers/master-return/new-machine/apply-first-start.ts";
-import { firstStartCommands, firstStartScript } from "../providers/master-return/new-machine/first-start.ts";
-import { digestsProbe, nodeImagesProbe } from "../providers/master-return/new-machine/images.ts";
-import { machineProbe } from "../providers/master-return/new-machine/needs.ts";
-import { budgetProbe } from "../providers/node-drain/disruption-budgets.ts";
-import { deletionScript, evictScript } from "../providers/node-drain/drain-script.ts";
-import { egressProbe } from "../providers/dependents/egress-facts.ts";
-import { serverProbe, volumeProbe } from "../providers/dependents/storage-facts.ts";
-import { roomProbe, workloadProbe } from "../providers/node-drain/room/probe.ts";
+} from "../providers/cluster/credentials/restore-scripts.ts";
+import { credentialTable } from "../providers/cluster/credentials/table.ts";
+import { etcdBinariesScript } from "../providers/cluster/etcd/binaries.ts";
+import { surveyScript } from "../providers/cluster/etcd/member-survey.ts";
+import { setAsideScript } from "../providers/cluster/etcd/shell.ts";
+import { snapshotScript, v2BackupScript } from "../providers/cluster/etcd/snapshot-script.ts";
+import { rehearsalScript } from "../providers/cluster/etcd/test-restore-script.ts";
+import { restartAloneScript } from "../providers/cluster/flannel-restart.ts";
+import { balancerProbe } from "../providers/cluster/haproxy/probe.ts";
+import { drainScript, proofScript, reloadScript, tellScript } from "../providers/cluster/haproxy/scripts.ts";
 import {
-  clusterProbe,
-  endpointsProbe,
-  leasesProbe,
-  nodeListProbe,
-  podsProbe,
-} from "../providers/openshift/cluster/probe.ts";
-import { sdnProbe } from "../providers/openshift/cluster/sdn.ts";
-import { etcdBinariesScript } from "../providers/openshift/etcd/binaries.ts";
-import { surveyScript } from "../providers/openshift/etcd/member-survey.ts";
-import { setAsideScript } from "../providers/openshift/etcd/shell.ts";
-import { balancerProbe } from "../providers/openshift/haproxy/probe.ts";
-import { drainScript, proofScript, reloadScript, tellScript } from "../providers/openshift/haproxy/scripts.ts";
-import { identityProbe } from "../providers/openshift/host/probe.ts";
-import { ansibleCheckScript } from "../providers/openshift/inventory/ansible-check.ts";
-import { inventoryProbe, keptCopiesProbe } from "../providers/openshift/inventory/facts.ts";
-import { commitScript, gitProbe } from "../providers/openshift/inventory/git.ts";
-import { InventoryTexts } from "../providers/openshift/inventory/texts.ts";
-import { ansibleVariablesScript } from "../providers/openshift/inventory/variables/ansible.ts";
-import { variableFilesProbe } from "../providers/openshift/inventory/variables/files.ts";
-import { masterProbe, nodeProbe } from "../providers/openshift/master/probe.ts";
+  hostCertificatesProbe,
+  pendingRequestsProbe,
+  secretCertificatesProbe,
+} from "../providers/cluster/host/certificates.ts";
+import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
+import { keptProbe } from "../providers/cluster/host/kept-copies.ts";
+import { hostPatterns } from "../providers/cluster/host/patterns.ts";
+import { identityProbe } from "../providers/cluster/host/probe.ts";
+import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
+import { inventoryProbe, keptCopiesProbe } from "../providers/cluster/inventory/facts.ts";
+import { commitScript, gitProbe } from "../providers/cluster/inventory/git.ts";
+import { ansibleVariablesScript } from "../providers/cluster/inventory/variables/ansible.ts";
+import { variableFilesProbe } from "../providers/cluster/inventory/variables/files.ts";
+import { clusterLeftoversScript } from "../providers/cluster/leftovers/cluster.ts";
+import { hostLeftoversScript } from "../providers/cluster/leftovers/host-files.ts";
+import { packAuthority, takeEtcdAuthority, takeFolder, takeSerial } from "../providers/cluster/master/ca-transfer.ts";
+import { lastWordsScript } from "../providers/cluster/master/crash-log.ts";
+import { digestsProbe, nodeImagesProbe } from "../providers/cluster/master/images.ts";
+import { machineProbe } from "../providers/cluster/master/prerequisites.ts";
+import { masterProbe, nodeProbe } from "../providers/cluster/master/probe.ts";
+import { profileProbe } from "../providers/cluster/master/profile.ts";
+import { backOffsScript } from "../providers/cluster/master/slow-start.ts";
+import { backupPlace } from "../providers/formats/backup-names.ts";
+import { InventoryTexts } from "../providers/formats/inventory/texts.ts";
 import { replaceScript } from "../providers/remote/host/replace-script.ts";
 import { clearLockScript, lookAtLockScript, takeLockScript } from "../providers/remote/lock/script.ts";
 import { journalScript, readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { clearUpScript, linksScript, lookScript, putBackScript } from "../providers/restore/script.ts";
-import { credentialTable } from "../providers/retirement-report/credential-table.ts";
-import { destroyFilesScript } from "../providers/retirement-report/destroy-script.ts";
-import { credentialsScript, hashedFilesScript } from "../providers/retirement-report/find-credentials.ts";
-import { clusterLeftoversScript } from "../providers/retirement-report/leftovers/cluster.ts";
-import { recordEndScript } from "../providers/ledger/apply-end.ts";
-import { hostLeftoversScript } from "../providers/retirement-report/leftovers/host-files.ts";
-import { hostPatterns } from "../providers/openshift/host/patterns.ts";
-import { endpointScript, leaseScript } from "../providers/service-endpoints/apply.ts";
+import { keptTextsProbe } from "../providers/resources/master-return/collect.ts";
+import { knockScript, resolveScript } from "../providers/resources/master-return/new-machine/apply-first-start.ts";
+import { firstStartCommands, firstStartScript } from "../providers/resources/master-return/new-machine/first-start.ts";
+import { endpointScript, leaseScript } from "../providers/resources/service-endpoints/apply.ts";
 
 const sampleRun = { directory: "/backup", run: "120000-abcdef", date: "20260101" };
 const sampleHash = "a".repeat(64);

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildLab } from "../lab/build.ts";
 import { removeLab } from "../lab/lab.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
-import { Refusal } from "../providers/text/refusal.ts";
 import { runCommand } from "../tools/command.ts";
 import { main, withProgress } from "../tools/say.ts";
 

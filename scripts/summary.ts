@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createTwoFilesPatch } from "diff";
-import { escapeControls } from "../providers/text/quote.ts";
+import { escapeControls } from "../providers/formats/text/quote.ts";
 import type { MasterMentions } from "./demo/comparison.ts";
 
 export interface DemoResult {

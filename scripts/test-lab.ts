@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { buildLab } from "../lab/build.ts";
 import { prepareLab, removeLab } from "../lab/lab.ts";
 import { programsIn } from "../lab/programs.ts";
-import { formatDuration } from "../providers/text/duration.ts";
+import { formatDuration } from "../providers/formats/text/duration.ts";
 import { Failed } from "../tools/command.ts";
 import { compiledModules } from "../tools/needs.ts";
 import { main, showProgress } from "../tools/say.ts";

@@ -1,5 +1,5 @@
 /** A stack's configuration, as a story edits it. */
-import type { GivenSettings } from "../providers/settings.ts";
+import type { GivenSettings } from "../providers/formats/settings.ts";
 import type { Cluster } from "./model/cluster.ts";
 import type { Machine } from "./model/machine.ts";
 

@@ -1,5 +1,5 @@
 /** Steps in a few words, for stories and their assertions. */
-import type { Step } from "../providers/change/step.ts";
+import type { Step } from "../providers/engine/model/step.ts";
 import { shortName } from "./model/texts.ts";
 
 const readOnlySteps: readonly Step["do"][] = [

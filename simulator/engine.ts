@@ -3,15 +3,19 @@
  * each resource, once those that it depends on are done. Each pass has a session of its own, like a provider process.
  */
 import type * as pulumi from "@pulumi/pulumi";
-import type { Step } from "../providers/change/step.ts";
-import { filterKeys } from "../providers/collections.ts";
-import { resourceLabel } from "../providers/change/inputs.ts";
-import { type DeclaredResource, declaredResources, waitingOrder } from "../providers/lifecycle/declared-resources.ts";
-import { engineProvider } from "../providers/lifecycle/provider.ts";
-import type { Inputs, Outputs } from "../providers/lifecycle/resource-definition.ts";
-import { type Driver, Session } from "../providers/lifecycle/session.ts";
-import type { Settings } from "../providers/settings.ts";
-import { type Refusal, messageOf } from "../providers/text/refusal.ts";
+import {
+  type DeclaredResource,
+  declaredResources,
+  waitingOrder,
+} from "../providers/engine/lifecycle/declared-resources.ts";
+import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
+import type { Inputs, Outputs } from "../providers/engine/lifecycle/resource-definition.ts";
+import { type Driver, Session } from "../providers/engine/lifecycle/session.ts";
+import { resourceLabel } from "../providers/engine/model/inputs.ts";
+import type { Step } from "../providers/engine/model/step.ts";
+import { filterKeys } from "../providers/formats/collections.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { type Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { CapturedPages } from "./pages.ts";
 
 export interface ResourceState {

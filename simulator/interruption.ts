@@ -1,5 +1,5 @@
 /** Stops a simulated run at a step. */
-import type { Step } from "../providers/change/step.ts";
+import type { Step } from "../providers/engine/model/step.ts";
 import { RemoteError } from "../providers/remote/host/errors.ts";
 import type { StepObserver, StepPhase } from "./driver/driver.ts";
 

@@ -1,10 +1,10 @@
 /** Captures a run's plans, refusals, notes and printed pages, so that a story can inspect them. */
-import type { Judgement } from "../providers/change/judgement.ts";
-import type { Step } from "../providers/change/step.ts";
-import type { EngineCommand, RunLog } from "../providers/lifecycle/engine-log.ts";
-import { RunPages } from "../providers/lifecycle/run-pages.ts";
-import { formatFault } from "../providers/master-health/fault.ts";
-import type { Refusal } from "../providers/text/refusal.ts";
+import type { EngineCommand, RunLog } from "../providers/engine/lifecycle/engine-log.ts";
+import { RunPages } from "../providers/engine/lifecycle/run-pages.ts";
+import type { Judgement } from "../providers/engine/model/check-result.ts";
+import { formatFault } from "../providers/engine/model/health/fault.ts";
+import type { Step } from "../providers/engine/model/step.ts";
+import type { Refusal } from "../providers/formats/text/refusal.ts";
 
 class CapturedLog implements RunLog {
   readonly hasEngine = true;

@@ -6,8 +6,8 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node
 import { join, relative } from "node:path";
 import { deserialize, serialize } from "node:v8";
 import { stringify } from "yaml";
-import type { Step } from "../providers/change/step.ts";
-import { programRoot } from "../providers/text/own-command.ts";
+import type { Step } from "../providers/engine/model/step.ts";
+import { programRoot } from "../providers/formats/text/own-command.ts";
 import type { StackConfig } from "./config.ts";
 import { Cluster } from "./model/cluster.ts";
 

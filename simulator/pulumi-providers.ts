@@ -1,5 +1,5 @@
 /** The product's providers with the simulated driver. The real engine loads this file in a `SimulatedProject`. */
-import { createProviders } from "../providers/lifecycle/provider.ts";
+import { createProviders } from "../providers/engine/lifecycle/provider.ts";
 import { type StepObserver, simulatedDriver } from "./driver/driver.ts";
 import { SimulatedProject } from "./pulumi-project.ts";
 

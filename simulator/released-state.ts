@@ -1,5 +1,4 @@
 /** Today's state as earlier releases would have written it. */
-import { filterKeys, mapValues } from "../providers/collections.ts";
 import {
   type Ledger,
   type Operation,
@@ -8,9 +7,10 @@ import {
   isUnfinished,
   operationsOn,
   removalsOn,
-} from "../providers/ledger/ledger.ts";
-import { type Properties, hideProperties } from "../providers/lifecycle/provider.ts";
-import { addressesOf } from "../providers/openshift/host/roles.ts";
+} from "../providers/engine/ledger/ledger.ts";
+import { type Properties, hideProperties } from "../providers/engine/lifecycle/provider.ts";
+import { filterKeys, mapValues } from "../providers/formats/collections.ts";
+import { addressesOf } from "../providers/formats/roles.ts";
 import type { StackState } from "./engine.ts";
 
 const mapProperties = (state: StackState, change: (properties: Properties) => Properties): StackState => ({

@@ -2,12 +2,12 @@
 import { diagnose } from "../commands/doctor.ts";
 import type { Diagnosis } from "../commands/documents/diagnosis.ts";
 import { checkRetiredHosts, retirementsInState } from "../commands/report.ts";
-import type { Step } from "../providers/change/step.ts";
-import type { FollowUpReport } from "../providers/follow-up/report.ts";
-import type { Probes } from "../providers/lifecycle/probes.ts";
-import { Session } from "../providers/lifecycle/session.ts";
-import { type Settings, checkSettings } from "../providers/settings.ts";
-import { Refusal } from "../providers/text/refusal.ts";
+import type { FollowUpReport } from "../providers/checks/follow-up/report.ts";
+import type { Probes } from "../providers/engine/lifecycle/probes.ts";
+import { Session } from "../providers/engine/lifecycle/session.ts";
+import type { Step } from "../providers/engine/model/step.ts";
+import { type Settings, checkSettings } from "../providers/formats/settings.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { type HostEntry, type HostList, type StackConfig, configFor, hostLists, linesOf, listsFor } from "./config.ts";
 import { changesCluster, describeStep } from "./describe.ts";
 import { simulatedDriver } from "./driver/driver.ts";

@@ -8,9 +8,9 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help.ts";
-import { logInFields, settingsSchema } from "../providers/settings.ts";
-import type { ManualPlace } from "../providers/text/manual.ts";
-import { manualPlaceByCode } from "../providers/text/refusal-codes.ts";
+import { logInFields, settingsSchema } from "../providers/formats/settings.ts";
+import type { ManualPlace } from "../providers/formats/text/manual.ts";
+import { manualPlaceByCode } from "../providers/formats/text/refusal-codes.ts";
 import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
 
 const documentsRoot = join(import.meta.dirname, "..");

@@ -1,37 +1,38 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planInventory } from "../providers/ansible-inventory/plan.ts";
-import { memberOfHost, membersFitting, observedMembers } from "../providers/change/members.ts";
-import { clusterPlans } from "../providers/change/planner.ts";
-import { diffOf, editsOfStep } from "../providers/change/show.ts";
-import type { Step } from "../providers/change/step.ts";
-import type { Change, Planner, World } from "../providers/change/world.ts";
-import { planControllers } from "../providers/controllers/plan.ts";
-import { planMembership } from "../providers/etcd-membership/plan.ts";
-import { planSnapshot } from "../providers/etcd-snapshot/plan.ts";
-import { planFlannel } from "../providers/flannel-network/plan.ts";
-import { planBalancer } from "../providers/load-balancer-pool/plan.ts";
-import { planBackups } from "../providers/master-backup/plan.ts";
-import { mastersAwaitingRestart, planMasterConfig } from "../providers/master-config/plan.ts";
-import { planDrain } from "../providers/node-drain/plan.ts";
-import { planNodeRemoval } from "../providers/node-removal/plan.ts";
-import { decideRemovals } from "../providers/openshift/etcd/quorum.ts";
-import { HaproxyConfig } from "../providers/openshift/haproxy/config.ts";
-import { canSetState } from "../providers/openshift/haproxy/switch.ts";
-import { withLeaving, withRetired, withStaying } from "../providers/openshift/host/change-edits.ts";
+import { planStaticPods } from "../providers/actions/static-pods/plan.ts";
+import { planBackups } from "../providers/backup/plan.ts";
+import { decideRemovals } from "../providers/cluster/etcd/quorum.ts";
+import { canSetState } from "../providers/cluster/haproxy/server-state.ts";
+import { type ServiceFacts, isReachable } from "../providers/cluster/host/facts.ts";
+import { withLeaving, withRetired, withStaying } from "../providers/engine/model/change-edits.ts";
 import {
   leavingHostNames,
   leavingHosts,
   stayingHosts,
   stayingMasters,
-} from "../providers/openshift/host/change-hosts.ts";
-import { type ServiceFacts, isReachable } from "../providers/openshift/host/facts.ts";
-import { type Role, addressesOf, asMasters } from "../providers/openshift/host/roles.ts";
-import { planEndpoints, withdrawCommands } from "../providers/service-endpoints/plan.ts";
-import type { Settings } from "../providers/settings.ts";
-import { planStaticPods } from "../providers/static-pods/plan.ts";
-import { Refusal, Unanswered } from "../providers/text/refusal.ts";
-import { chainPlanners } from "./change/chain-planners.ts";
+} from "../providers/engine/model/change-hosts.ts";
+import { memberOfHost, membersFitting, observedMembers } from "../providers/engine/model/members.ts";
+import { clusterPlans } from "../providers/engine/model/planner.ts";
+import type { Step } from "../providers/engine/model/step.ts";
+import type { Change, Planner, World } from "../providers/engine/model/world.ts";
+import { diffOf, editsOfStep } from "../providers/engine/pages/steps.ts";
+import { HaproxyConfig } from "../providers/formats/haproxy/config.ts";
+import { type Role, addressesOf, asMasters } from "../providers/formats/roles.ts";
+import type { Settings } from "../providers/formats/settings.ts";
+import { Refusal, Unanswered } from "../providers/formats/text/refusal.ts";
+import { planInventory } from "../providers/resources/ansible-inventory/plan.ts";
+import { planControllers } from "../providers/resources/controllers/plan.ts";
+import { planMembership } from "../providers/resources/etcd-membership/plan.ts";
+import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
+import { planFlannel } from "../providers/resources/flannel-network/plan.ts";
+import { planBalancer } from "../providers/resources/load-balancer-pool/plan.ts";
+import { mastersAwaitingRestart, planMasterConfig } from "../providers/resources/master-config/plan.ts";
+import { planDrain } from "../providers/resources/node-drain/plan.ts";
+import { planNodeRemoval } from "../providers/resources/node-removal/plan.ts";
+import { planEndpoints, withdrawCommands } from "../providers/resources/service-endpoints/plan.ts";
+import { chainPlanners } from "./support/chain-planners.ts";
+import { judgeInTexts as judge } from "./support/preflight.ts";
 import {
   configuredAt,
   etcdConfText,
@@ -61,8 +62,7 @@ import {
   withMasterConfig,
   withNode,
   worldAfter,
-} from "./change/world.ts";
-import { judgeInTexts as judge } from "./preflight/judged.ts";
+} from "./support/world.ts";
 
 const restartCommand =
   "set the annotation openshift-masters/restarted in /etc/origin/node/pods/apiserver.yaml   # if that file cannot be edited: master-restart api";

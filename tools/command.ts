@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { type ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
-import { formatDuration } from "../providers/text/duration.ts";
+import { formatDuration } from "../providers/formats/text/duration.ts";
 
 /** A command that failed; the message names it, how it ended and its last lines; `output` has all of them. */
 export class Failed extends Error {

@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { isCheckout } from "../providers/text/own-command.ts";
+import { isCheckout } from "../providers/formats/text/own-command.ts";
 import { Failed, runCommand, runTogether } from "./command.ts";
 import { requireAnswer } from "./download.ts";
 import { goBuild } from "./go-build.ts";

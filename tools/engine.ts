@@ -3,7 +3,7 @@ import { chmodSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { isCheckout } from "../providers/text/own-command.ts";
+import { isCheckout } from "../providers/formats/text/own-command.ts";
 import { Failed } from "./command.ts";
 import {
   DYNAMIC_PROVIDER,

@@ -1,5 +1,5 @@
 /** Where progress is told: stderr, or what a test has in its place. */
-import { formatDuration } from "../providers/text/duration.ts";
+import { formatDuration } from "../providers/formats/text/duration.ts";
 
 export interface Screen {
   write(text: string): unknown;

@@ -1,6 +1,6 @@
 /** Where the seconds of one run of pulumi went. */
 import { readFileSync } from "node:fs";
-import { groupBy } from "../providers/collections.ts";
+import { groupBy } from "../providers/formats/collections.ts";
 import type { Timing } from "../providers/remote/machine/timings.ts";
 
 export interface SecondsSpent {

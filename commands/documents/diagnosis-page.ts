@@ -1,7 +1,7 @@
 /** What the doctor found, for people: on a terminal, and as a page of one file. */
-import { isInFuture } from "../../providers/archive/sets.ts";
-import type { DrillSummary } from "../../providers/backup-drill/report.ts";
-import { formatFault } from "../../providers/master-health/fault.ts";
+import type { DrillSummary } from "../../providers/backup/drill/report.ts";
+import { isInFuture } from "../../providers/backup/sets.ts";
+import { formatFault } from "../../providers/engine/model/health/fault.ts";
 import {
   countedNoun,
   dashedItems,
@@ -10,10 +10,10 @@ import {
   pageColumns,
   shortNames,
   wrapText,
-} from "../../providers/pages/layout.ts";
-import { formatDuration } from "../../providers/text/duration.ts";
-import { ownCommand } from "../../providers/text/own-command.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
+} from "../../providers/engine/pages/layout.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
+import { ownCommand } from "../../providers/formats/text/own-command.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";

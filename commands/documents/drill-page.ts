@@ -1,10 +1,16 @@
 /** What a drill found, for people: on a terminal, and as a page of one file. */
-import { isInFuture } from "../../providers/archive/sets.ts";
-import type { BootedSet, DrillReport } from "../../providers/backup-drill/report.ts";
-import { groupBy } from "../../providers/collections.ts";
-import { countedNoun, dashedItems, daysBetween, labelledItems, minuteInUtc } from "../../providers/pages/layout.ts";
-import { formatDuration } from "../../providers/text/duration.ts";
-import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+import type { BootedSet, DrillReport } from "../../providers/backup/drill/report.ts";
+import { isInFuture } from "../../providers/backup/sets.ts";
+import {
+  countedNoun,
+  dashedItems,
+  daysBetween,
+  labelledItems,
+  minuteInUtc,
+} from "../../providers/engine/pages/layout.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
+import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
 

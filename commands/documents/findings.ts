@@ -1,15 +1,19 @@
 /** The part of a diagnosis that is about drift and certificates: as data, and as lines of text. */
 import { z } from "zod";
-import { type CertificateReport, expiryWarningDays } from "../../providers/certificate-expiry/look.ts";
-import type { World } from "../../providers/change/world.ts";
-import { groupBy, mapValues } from "../../providers/collections.ts";
-import { findDifferences, formatDifference, formatDifferenceFix } from "../../providers/master-comparison/compare.ts";
-import { type ItemName, comparedItems } from "../../providers/master-comparison/items.ts";
-import { formatFault } from "../../providers/master-health/fault.ts";
-import { ifKnown } from "../../providers/openshift/host/facts.ts";
-import { kubeletCertificatePaths } from "../../providers/openshift/master/certificate-summary.ts";
-import { countedNoun, daysBetween, firstItems } from "../../providers/pages/layout.ts";
-import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+import { type CertificateReport, expiryWarningDays } from "../../providers/checks/collect-certificates.ts";
+import {
+  findDifferences,
+  formatDifference,
+  formatDifferenceFix,
+} from "../../providers/checks/master-comparison/compare.ts";
+import { ifKnown } from "../../providers/cluster/host/facts.ts";
+import { kubeletCertificatePaths } from "../../providers/cluster/master/certificate-summary.ts";
+import { type ItemName, comparedItems } from "../../providers/cluster/master/compared-items.ts";
+import { formatFault } from "../../providers/engine/model/health/fault.ts";
+import type { World } from "../../providers/engine/model/world.ts";
+import { countedNoun, daysBetween, firstItems } from "../../providers/engine/pages/layout.ts";
+import { groupBy, mapValues } from "../../providers/formats/collections.ts";
+import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
 
 export const findingsSchema = z.object({
   differences: z

@@ -1,5 +1,5 @@
 /** HTML in which every value is text, and a page of one file: nothing is loaded, nothing runs. */
-import { escapeControls } from "../../providers/text/quote.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
 
 /** Made by `html` alone. */
 export class Markup {

@@ -1,7 +1,7 @@
 /** A plan as a page for a change board: one file, to be read on a screen, on a phone, on paper, or aloud. */
-import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
-import { minuteInUtc, shortNames } from "../../providers/pages/layout.ts";
-import { formatDuration } from "../../providers/text/duration.ts";
+import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/engine/pages/document.ts";
+import { minuteInUtc, shortNames } from "../../providers/engine/pages/layout.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 /** @param command does exactly this plan */

@@ -1,6 +1,6 @@
 /** A plan as Markdown, for a ticket or a merge request. */
-import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/pages/document.ts";
-import { formatDuration } from "../../providers/text/duration.ts";
+import { type PlanDocument, type StepDocument, wayBackIn } from "../../providers/engine/pages/document.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
 
 /** Text that means nothing to Markdown or HTML, on one line. */
 const escapeMarkdown = (text: string): string =>

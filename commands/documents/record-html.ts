@@ -1,8 +1,8 @@
 /** A run as evidence: who, when, the approved plan, each step's result, the backups, and earlier attempts. */
-import { shortNames } from "../../providers/pages/layout.ts";
+import { shortNames } from "../../providers/engine/pages/layout.ts";
+import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
 import { type RecordedRun, runEndInWords } from "../../providers/remote/record/read.ts";
 import { changesOfRun, whoRan } from "../../providers/remote/record/show.ts";
-import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
 import { type RecordProof, unreadInWords } from "../recorded-lines.ts";
 import { type Markup, emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 

@@ -1,6 +1,6 @@
 /** What is left to do for the retired hosts, for people: on a terminal, and as a page of one file. */
-import type { FollowUpAction } from "../../providers/follow-up/action.ts";
-import type { FollowUpReport, ReportedHost } from "../../providers/follow-up/report.ts";
+import type { FollowUpAction } from "../../providers/checks/follow-up/action.ts";
+import type { FollowUpReport, ReportedHost } from "../../providers/checks/follow-up/report.ts";
 import {
   countedNoun,
   dashedItems,
@@ -8,9 +8,9 @@ import {
   pageColumns,
   shortNames,
   wrapText,
-} from "../../providers/pages/layout.ts";
-import { ownCommand } from "../../providers/text/own-command.ts";
-import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
+} from "../../providers/engine/pages/layout.ts";
+import { ownCommand } from "../../providers/formats/text/own-command.ts";
+import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 const stateInWords: Readonly<Record<ReportedHost["state"], string>> = {

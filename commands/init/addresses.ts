@@ -1,6 +1,6 @@
 /** Which of a host's addresses is the one that the cluster knows it by. */
-import type { ClusterFacts } from "../../providers/openshift/cluster/facts.ts";
-import { addressMatcher, commonPrefixLength, isIpLiteral } from "../../providers/openshift/host/addresses.ts";
+import type { ClusterFacts } from "../../providers/cluster/api/facts.ts";
+import { addressMatcher, commonPrefixLength, isIpLiteral } from "../../providers/formats/addresses.ts";
 
 export interface AskedHost {
   /** `openshift_ip`. */

@@ -1,7 +1,7 @@
 /** How Ansible logs in to a host, from its variables, and what of that cannot be taken over. */
-import { expandAnsiblePath } from "../../providers/ansible-inventory/look-default.ts";
-import { isUnexpandedPath } from "../../providers/openshift/inventory/ansible-cfg.ts";
-import { connectionVariables, passwordVariables } from "../../providers/openshift/inventory/variables/values.ts";
+import { expandAnsiblePath } from "../../providers/cluster/inventory/collect-default.ts";
+import { isUnexpandedPath } from "../../providers/formats/inventory/ansible-cfg.ts";
+import { connectionVariables, passwordVariables } from "../../providers/formats/inventory/variables.ts";
 import {
   type SshArguments,
   bastionOfProxyCommand,

@@ -1,8 +1,8 @@
 /** The texts of a new project's files. */
 import { homedir } from "node:os";
 import { isAbsolute, relative } from "node:path";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
 import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
 import type { InventoryGroup } from "./hosts.ts";
 
 /** Pulumi.yaml. @param backend where the state lies, unless pulumi knows that already */

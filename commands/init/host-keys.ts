@@ -2,14 +2,14 @@
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { groupBy } from "../../providers/collections.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { type HostKeyCheck, hostKeyCheck, keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
 import { type HostKeyVerdict, keyType, lookupName } from "../../providers/remote/ssh/known-hosts.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
-import { Refusal, messageOf } from "../../providers/text/refusal.ts";
 import { askToConfirm } from "../command-line.ts";
 import { hostsAtOnce } from "./hosts.ts";
 

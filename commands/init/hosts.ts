@@ -1,13 +1,13 @@
 /** The hosts of a cluster as its Ansible inventory tells them. */
 import { dirname, resolve } from "node:path";
-import { groupBy } from "../../providers/collections.ts";
-import type { Inventories } from "../../providers/openshift/inventory/files.ts";
-import { ansibleHostIn, declarationsOfName } from "../../providers/openshift/inventory/model/host-names.ts";
-import { variableOf } from "../../providers/openshift/inventory/model/resolve.ts";
-import { valueAsText } from "../../providers/openshift/inventory/variables/values.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
+import type { Inventories } from "../../providers/formats/inventory/files.ts";
+import { ansibleHostIn, declarationsOfName } from "../../providers/formats/inventory/model/host-names.ts";
+import { variableOf } from "../../providers/formats/inventory/model/resolve.ts";
+import { valueAsText } from "../../providers/formats/inventory/variables.ts";
+import { firstOfList } from "../../providers/formats/text/quote.ts";
 import { administratorsEnvironment } from "../../providers/remote/machine/local-host.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
-import { firstOfList } from "../../providers/text/quote.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
 import { renderTemplates } from "./templates.ts";
 

@@ -1,17 +1,17 @@
 /** Finds the way to each host, and asks the hosts and the cluster for their addresses. */
 import { lookup } from "node:dns/promises";
 import { isDeepStrictEqual } from "node:util";
-import { type ClusterFacts, clusterFacts } from "../../providers/openshift/cluster/facts.ts";
-import { clusterProbe } from "../../providers/openshift/cluster/probe.ts";
-import { isIpLiteral } from "../../providers/openshift/host/addresses.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
+import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/facts.ts";
+import { clusterProbe } from "../../providers/cluster/api/probe.ts";
+import { isReachable } from "../../providers/cluster/host/facts.ts";
+import { isIpLiteral } from "../../providers/formats/addresses.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { askHost } from "../../providers/remote/host/host.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
 import { type SshRoute, SshRoutes } from "../../providers/remote/ssh/route.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
 import { clusterAddress } from "./addresses.ts";
 import type { HostLine } from "./files.ts";
 import { type InventoryHost, hostsAtOnce, targetAsAnsible } from "./hosts.ts";

@@ -1,10 +1,10 @@
 /** Gives each machine one declared name, however many names the inventory has for it. */
-import { groupBy } from "../../providers/collections.ts";
-import { canonicalAddress, isAddressOf } from "../../providers/openshift/host/addresses.ts";
+import { canonicalAddress, isAddressOf } from "../../providers/formats/addresses.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
+import { isHostName } from "../../providers/formats/settings.ts";
+import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { hopsOf } from "../../providers/remote/ssh/route.ts";
-import { isHostName } from "../../providers/settings.ts";
-import { escapeControls } from "../../providers/text/quote.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
 import type { HostLine } from "./files.ts";
 import { type InventoryHost, kindsToDeclare } from "./hosts.ts";
 import type { RoutedHost } from "./look.ts";

@@ -1,15 +1,15 @@
 /** Works out a stack's configuration from an inventory and its hosts, and tells what it could not take over. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { defaultLogIn } from "../../providers/ansible-inventory/look-default.ts";
-import { askForInventory } from "../../providers/ansible-inventory/look.ts";
-import { groupBy } from "../../providers/collections.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/openshift/inventory/variables/notes.ts";
+import { isReachable } from "../../providers/cluster/host/facts.ts";
+import { defaultLogIn } from "../../providers/cluster/inventory/collect-default.ts";
+import { askForInventory } from "../../providers/cluster/inventory/collect.ts";
+import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/notes.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
+import { escapeControls, firstOfList } from "../../providers/formats/text/quote.ts";
+import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
 import { thisMachine } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
-import { escapeControls, firstOfList } from "../../providers/text/quote.ts";
-import { Refusal, messageOf } from "../../providers/text/refusal.ts";
 import { withProgress } from "../../tools/say.ts";
 import { settingsFromConfig } from "../stack-settings.ts";
 import { type ProjectSetup, configText, portablePath } from "./files.ts";

@@ -1,6 +1,6 @@
 /** The Jinja expressions in an inventory's values that can be evaluated without Ansible. */
-import { ownValue } from "../../providers/collections.ts";
-import type { Environment } from "../../providers/openshift/inventory/ansible-cfg.ts";
+import { ownValue } from "../../providers/formats/collections.ts";
+import type { Environment } from "../../providers/formats/inventory/ansible-cfg.ts";
 
 const envLookup = /^lookup\(\s*(["'])(?:ansible\.builtin\.)?env\1\s*,\s*(["'])(\w+)\2\s*\)$/;
 

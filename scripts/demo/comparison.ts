@@ -1,6 +1,6 @@
 /** One table of where each master is named, before and after. */
 import { type LabHosts, isMasterName, qualifiedName } from "../../lab/cluster.ts";
-import { inventoryGroups, readInventories } from "../../providers/openshift/inventory/files.ts";
+import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { alignedColumns } from "../../providers/remote/record/show.ts";
 
 export interface MasterMentions {

@@ -1,5 +1,5 @@
 /** Prints each line of the plan when it is done, with the time that it took instead of the estimate. */
-import { formatDuration } from "../../providers/text/duration.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
 import type { ResourceRow } from "./pulumi-output.ts";
 
 /** `  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s` */

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { formatDuration } from "../../providers/text/duration.ts";
-import { ownCommand } from "../../providers/text/own-command.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
+import { ownCommand } from "../../providers/formats/text/own-command.ts";
 
 export interface ProgramRun {
   /** As it is typed. */

@@ -1,7 +1,7 @@
 /** How long tests took the last time on this machine. Starting the longest first keeps all processors busy. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatDuration } from "../../providers/text/duration.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { cacheFolder } from "../../tools/needs.ts";
 
 const durationsFile = join(cacheFolder(), "test-times.json");

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
-import { groupBy, sumOf } from "../../providers/collections.ts";
-import { formatDuration } from "../../providers/text/duration.ts";
+import { groupBy, sumOf } from "../../providers/formats/collections.ts";
+import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { showProgress } from "../../tools/say.ts";
 import { formatSlowest } from "./durations.ts";
 import { createPlainPath } from "./plain-path.ts";
@@ -45,7 +45,7 @@ async function runGroup({ files, title }: TestSelection, durations: Map<string, 
 
 /**
  * Folders of `tests/` that share a process; all others share one more. The groups take about equally long. The last
- * group does not load `tests/preflight/judged.ts`, whose stricter `Refusal.isSameAs` would fail the tests of `Refusal`.
+ * group does not load `tests/support/preflight.ts`, whose stricter `Refusal.isSameAs` would fail the tests of `Refusal`.
  */
 const groups = [
   ["preflight"],

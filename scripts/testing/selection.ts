@@ -1,7 +1,7 @@
 /** Turns the arguments of a test command into test files. */
 import { existsSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { codeFolder } from "../../providers/text/own-command.ts";
+import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { Failed } from "../../tools/command.ts";
 import { storyName, testFilesOf } from "./tiers.ts";
 

@@ -1,7 +1,7 @@
 /** Which command runs a test file. The file's path decides. */
 import { globSync } from "node:fs";
 import { basename } from "node:path";
-import { codeFolder } from "../../providers/text/own-command.ts";
+import { codeFolder } from "../../providers/formats/text/own-command.ts";
 
 export const tierPatterns = {
   /** `npm test`: needs only Node and a shell. */

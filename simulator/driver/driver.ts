@@ -1,7 +1,7 @@
 /** The `Driver` that runs the product against the model. It opens no connection and writes no file. */
-import type { Step, Steps } from "../../providers/change/step.ts";
-import { recordEndOn, recordOnMasters } from "../../providers/ledger/apply-end.ts";
-import type { AuditRecord, Driver, HostConnections } from "../../providers/lifecycle/session.ts";
+import { recordEndOn, recordOnMasters } from "../../providers/actions/apply-record-end.ts";
+import type { AuditRecord, Driver, HostConnections } from "../../providers/engine/lifecycle/session.ts";
+import type { Step, Steps } from "../../providers/engine/model/step.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { etcdSteps } from "./etcd-steps.ts";
 import { fileSteps } from "./file-steps.ts";

@@ -1,9 +1,9 @@
 /** Steps that change etcd. They run the same last-moment checks as the real ones, and etcd refuses what etcd refuses. */
-import { memberOfHost } from "../../providers/change/members.ts";
-import { judgeRemovalNow } from "../../providers/etcd-membership/apply-judged.ts";
-import { objectionsOfMembers } from "../../providers/etcd-membership/join-objections.ts";
-import { losingMember } from "../../providers/master-return/new-machine/plan.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
+import { judgeRemovalNow } from "../../providers/actions/etcd/apply-recheck.ts";
+import { objectionsOfMembers } from "../../providers/actions/etcd/join-refusals.ts";
+import { memberOfHost } from "../../providers/engine/model/members.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { losingMember } from "../../providers/resources/master-return/new-machine/plan.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled } from "../model/machine.ts";
 import { type SimulatedSteps, StepScope } from "./step-scope.ts";

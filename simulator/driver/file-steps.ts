@@ -1,15 +1,15 @@
 /** Steps that back up, restore and edit files, and the final report. */
-import type { BackupKind } from "../../providers/archive/names.ts";
-import type { ClusterProof } from "../../providers/cluster-proof/plan.ts";
-import { hostOfChange } from "../../providers/change/apply-context.ts";
-import type { Step } from "../../providers/change/step.ts";
-import { filterKeys } from "../../providers/collections.ts";
-import { type BackupRecord, setOfBackup } from "../../providers/master-backup/apply.ts";
-import { returningHosts } from "../../providers/openshift/host/change-hosts.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { credentialsOf } from "../../providers/retirement-report/credential-table.ts";
-import { retirementRecord } from "../../providers/retirement-report/record.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
+import { type BackupRecord, setOfBackup } from "../../providers/backup/apply-archive.ts";
+import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { hostOfChange } from "../../providers/engine/lifecycle/step-context.ts";
+import { returningHosts } from "../../providers/engine/model/change-hosts.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { retirementRecord } from "../../providers/engine/pages/retirement-record.ts";
+import type { BackupKind } from "../../providers/formats/backup-names.ts";
+import { filterKeys } from "../../providers/formats/collections.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import type { ClusterProof } from "../../providers/resources/retirement-report/verification/plan.ts";
 import { backupRecordOf, completeArchivesOf, pruneArchives, restoreArchive, takeBackup } from "../model/archives.ts";
 import type { Archive } from "../model/cluster.ts";
 import { authorityOf } from "../model/install.ts";

@@ -1,12 +1,12 @@
 /** Steps that change Nodes, their pods, and the services on a host. */
-import { memberOfHost } from "../../providers/change/members.ts";
-import { isLeavingNode } from "../../providers/change/nodes.ts";
-import type { Step } from "../../providers/change/step.ts";
-import { planEgressRestore } from "../../providers/dependents/remembered-egress.ts";
-import type { SdnHost } from "../../providers/master-return/network.ts";
-import { controllerKey, namespacedName } from "../../providers/node-drain/drain-rehearsal.ts";
-import { infrastructureOf, workloadKey } from "../../providers/node-drain/room/rehearsal.ts";
-import { nodeNameOf } from "../../providers/openshift/host/identity.ts";
+import { infrastructureOf, workloadKey } from "../../providers/actions/drain/capacity.ts";
+import { controllerKey, namespacedName } from "../../providers/actions/drain/dry-run.ts";
+import { planEgressRestore } from "../../providers/actions/remembered-egress.ts";
+import { nodeNameOf } from "../../providers/engine/model/identity.ts";
+import { memberOfHost } from "../../providers/engine/model/members.ts";
+import { isLeavingNode } from "../../providers/engine/model/nodes.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import type { SdnHost } from "../../providers/resources/master-return/network.ts";
 import { egressFactsOf, sdnFactsOf } from "../model/facts.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
 import { evictPods } from "../model/workloads.ts";

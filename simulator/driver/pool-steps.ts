@@ -1,8 +1,4 @@
 /** Steps that change a load balancer, with the product's own edits of haproxy.cfg. */
-import { afterReturn } from "../../providers/change/returns.ts";
-import type { Change } from "../../providers/change/world.ts";
-import { serversNeedingOthers } from "../../providers/load-balancer-pool/plan.ts";
-import { isServing } from "../../providers/openshift/haproxy/stats.ts";
 import {
   acknowledgedSections,
   backendOf,
@@ -12,8 +8,12 @@ import {
   isServerUp,
   serviceEdits,
   switchableLines,
-} from "../../providers/openshift/haproxy/switch.ts";
-import { stayingMasters } from "../../providers/openshift/host/change-hosts.ts";
+} from "../../providers/cluster/haproxy/server-state.ts";
+import { stayingMasters } from "../../providers/engine/model/change-hosts.ts";
+import { afterReturn } from "../../providers/engine/model/returns.ts";
+import type { Change } from "../../providers/engine/model/world.ts";
+import { isServing } from "../../providers/formats/haproxy/stats.ts";
+import { serversNeedingOthers } from "../../providers/resources/load-balancer-pool/plan.ts";
 import { balancerFactsOf, serverStatsOf } from "../model/facts.ts";
 import { reloadHaproxy } from "../model/install.ts";
 import { textOf } from "../model/machine.ts";

@@ -1,9 +1,14 @@
 /** The product's probes, answered from the model. */
-import { backupRunIn } from "../../providers/archive/names.ts";
-import type { StoredFile } from "../../providers/archive/remote/local-archive.ts";
-import { mapValues, withRecentResults } from "../../providers/collections.ts";
-import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
-import { findManagerComment } from "../../providers/hosts-file/facts.ts";
+import type { StoredFile } from "../../providers/backup/store/local-archive.ts";
+import type { CredentialFacts } from "../../providers/cluster/credentials/facts.ts";
+import type { Credential } from "../../providers/cluster/credentials/table.ts";
+import type { SurveyedMember } from "../../providers/cluster/etcd/member-survey.ts";
+import { type Unknown, type Unreachable, isReachable } from "../../providers/cluster/host/facts.ts";
+import { findManagerComment } from "../../providers/cluster/host/hosts-file.ts";
+import { linesNaming } from "../../providers/cluster/host/patterns.ts";
+import { type InventoryFacts, type InventoryFileFacts, withGitFacts } from "../../providers/cluster/inventory/facts.ts";
+import type { FileMention } from "../../providers/cluster/leftovers/host-files.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import type {
   ClusterProbes,
   HostProbes,
@@ -11,22 +16,13 @@ import type {
   LocalProbes,
   Probes,
   SearchedHost,
-} from "../../providers/lifecycle/probes.ts";
-import type { SurveyedMember } from "../../providers/openshift/etcd/member-survey.ts";
-import { type Unknown, type Unreachable, isReachable } from "../../providers/openshift/host/facts.ts";
-import { nodeNameOf, nodeNames } from "../../providers/openshift/host/identity.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import {
-  type InventoryFacts,
-  type InventoryFileFacts,
-  withGitFacts,
-} from "../../providers/openshift/inventory/facts.ts";
-import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
+} from "../../providers/engine/lifecycle/probes.ts";
+import { nodeNameOf, nodeNames } from "../../providers/engine/model/identity.ts";
+import { backupRunIn } from "../../providers/formats/backup-names.ts";
+import { mapValues, withRecentResults } from "../../providers/formats/collections.ts";
+import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
+import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { linesNaming } from "../../providers/openshift/host/patterns.ts";
-import type { Credential } from "../../providers/retirement-report/credential-table.ts";
-import type { CredentialFacts } from "../../providers/retirement-report/find-credentials.ts";
-import type { FileMention } from "../../providers/retirement-report/leftovers/host-files.ts";
 import { backupRecordOf, completeArchivesOf, restoreArchive } from "../model/archives.ts";
 import type { Archive, Cluster } from "../model/cluster.ts";
 import {

@@ -1,11 +1,11 @@
 /** What a simulated step works with. */
-import { hostOfChange } from "../../providers/change/apply-context.ts";
-import type { Step, Steps } from "../../providers/change/step.ts";
-import type { StepContext } from "../../providers/lifecycle/session.ts";
-import type { FileReplacement } from "../../providers/openshift/host/facts.ts";
-import { nodeNameOf } from "../../providers/openshift/host/identity.ts";
+import type { FileReplacement } from "../../providers/cluster/host/facts.ts";
+import type { StepContext } from "../../providers/engine/lifecycle/session.ts";
+import { hostOfChange } from "../../providers/engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../providers/engine/model/identity.ts";
+import type { Step, Steps } from "../../providers/engine/model/step.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, textOf } from "../model/machine.ts";
 import type { Node } from "../model/workloads.ts";

@@ -1,5 +1,5 @@
 /** Invariant 6: an administrator who does what a refusal says, and nothing else, gets to a change that is accepted. */
-import type { Refusal } from "../../providers/text/refusal.ts";
+import type { Refusal } from "../../providers/formats/text/refusal.ts";
 import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
 import { setPower } from "../model/install.ts";
 import { shortName } from "../model/texts.ts";

@@ -2,7 +2,7 @@
  * Checks invariants 1, 2, 3 and the second half of 5. It knows what the administrator asked for from the configurations
  * alone, and what happened from the model alone: it never reads the product's state or its decisions.
  */
-import type { Step } from "../../providers/change/step.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
 import { type HostList, type StackConfig, hostLists, linesOf } from "../config.ts";
 import { describeStep } from "../describe.ts";
 import type { Cluster } from "../model/cluster.ts";

@@ -1,5 +1,5 @@
 /** Acknowledged risks and documented behaviour that the invariants would otherwise report. */
-import type { Step } from "../../providers/change/step.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
 import type { StackConfig } from "../config.ts";
 import { type Part, type PartKind, balancerOfPart, kindOfPart } from "./parts.ts";
 

@@ -1,5 +1,5 @@
 /** What each machine is and does in the cluster, read from the model alone. Invariants compare this around each effect. */
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled, nodeUnit, textOf } from "../model/machine.ts";
 import { parseServers } from "../model/parsed.ts";

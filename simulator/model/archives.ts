@@ -1,10 +1,10 @@
 /** The backups on the machine that runs pulumi. The product's own retention rules decide which ones expire. */
-import { type BackupKind, backupPlace } from "../../providers/archive/names.ts";
-import { expiredBackups } from "../../providers/archive/retention.ts";
-import { isCompleteSet } from "../../providers/archive/sets.ts";
-import type { BackupRecord } from "../../providers/master-backup/apply.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
+import type { BackupRecord } from "../../providers/backup/apply-archive.ts";
+import { expiredBackups } from "../../providers/backup/retention.ts";
+import { isCompleteSet } from "../../providers/backup/sets.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { type BackupKind, backupPlace } from "../../providers/formats/backup-names.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import type { Archive, Cluster } from "./cluster.ts";
 import { type Machine, copyFiles, nodeUnit } from "./machine.ts";
 

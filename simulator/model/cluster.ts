@@ -1,14 +1,14 @@
 /** The state of a simulated site, and what follows from it: quorum, readiness, and which processes run. */
 import { createHash } from "node:crypto";
-import type { BackupCopy } from "../../providers/archive/retention.ts";
-import type { PendingRequest } from "../../providers/certificate-expiry/facts.ts";
-import type { EgressProject } from "../../providers/dependents/egress-facts.ts";
-import type { ServerAddresses } from "../../providers/dependents/storage-facts.ts";
-import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
-import type { RoomPod, ServiceSelector } from "../../providers/node-drain/room/facts.ts";
-import type { PersistentVolume } from "../../providers/node-drain/room/volumes.ts";
-import type { ListedMember } from "../../providers/openshift/etcd/answers.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import type { BackupCopy } from "../../providers/backup/retention.ts";
+import type { RoomPod, ServiceSelector } from "../../providers/cluster/api/capacity-facts.ts";
+import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
+import type { EgressProject } from "../../providers/cluster/api/egress.ts";
+import type { ServerAddresses } from "../../providers/cluster/api/storage.ts";
+import type { PersistentVolume } from "../../providers/cluster/api/volumes.ts";
+import type { PendingRequest } from "../../providers/cluster/host/certificates.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import type { ListedMember } from "../../providers/formats/etcd/etcdctl-output.ts";
 import type { StepBegins } from "../../providers/remote/record/entries.ts";
 import type { RunSubject } from "../../providers/remote/record/run-record.ts";
 import {
@@ -20,10 +20,10 @@ import {
   componentPorts,
   components,
   isActive,
+  isStarted,
   noFiles,
   nodeUnit,
   peerUrlOf,
-  isStarted,
   textOf,
 } from "./machine.ts";
 import { parseGroups } from "./parsed.ts";

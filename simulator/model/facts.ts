@@ -1,18 +1,18 @@
 /** What a simulated machine, and the cluster's API, report about themselves. */
-import type { EgressFacts } from "../../providers/dependents/egress-facts.ts";
-import { filterKeys, mapValues } from "../../providers/collections.ts";
-import type { ProfileFacts, ProfileQuery } from "../../providers/master-comparison/profile.ts";
-import type { ClusterFacts, PodFacts } from "../../providers/openshift/cluster/facts.ts";
-import type { SdnFacts } from "../../providers/openshift/cluster/sdn.ts";
-import type { EndpointStatus } from "../../providers/openshift/etcd/answers.ts";
-import type { BalancerFacts } from "../../providers/openshift/haproxy/facts.ts";
-import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
-import type { ServerStats } from "../../providers/openshift/haproxy/stats.ts";
-import { backendOf } from "../../providers/openshift/haproxy/switch.ts";
-import type { FileFacts, IdentityFacts, Readiness, ServiceFacts } from "../../providers/openshift/host/facts.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/openshift/master/facts.ts";
-import { pathsBeyond } from "../../providers/openshift/master/pod-mounts.ts";
+import type { EgressFacts } from "../../providers/cluster/api/egress.ts";
+import type { ClusterFacts, PodFacts } from "../../providers/cluster/api/facts.ts";
+import type { SdnFacts } from "../../providers/cluster/api/sdn.ts";
+import type { BalancerFacts } from "../../providers/cluster/haproxy/facts.ts";
+import { backendOf } from "../../providers/cluster/haproxy/server-state.ts";
+import type { FileFacts, IdentityFacts, Readiness, ServiceFacts } from "../../providers/cluster/host/facts.ts";
+import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/cluster/master/facts.ts";
+import { pathsBeyond } from "../../providers/cluster/master/pod-mounts.ts";
+import type { ProfileFacts, ProfileQuery } from "../../providers/cluster/master/profile.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
+import type { EndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
+import type { ServerStats } from "../../providers/formats/haproxy/stats.ts";
 import { type Cluster, etcdClusterId, masterRoleLabel } from "./cluster.ts";
 import {
   type Machine,
@@ -20,8 +20,8 @@ import {
   componentPorts,
   components,
   isActive,
-  nodeUnit,
   isStarted,
+  nodeUnit,
   textOf,
 } from "./machine.ts";
 import { fileFacts, parseHaproxy, parseServers } from "./parsed.ts";

@@ -1,12 +1,12 @@
 /** What openshift-ansible, a cloud and an administrator do to a simulated cluster, outside the product. */
-import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { apiCertificatePath, etcdCertificatePaths } from "../../providers/openshift/master/certificates.ts";
-import type { AuthorityFacts } from "../../providers/openshift/master/facts.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
+import { apiCertificatePath, etcdCertificatePaths } from "../../providers/cluster/master/certificates.ts";
+import type { AuthorityFacts } from "../../providers/cluster/master/facts.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { Cluster, masterRoleLabel } from "./cluster.ts";
 import { installKeys } from "./keys.ts";
-import { type Machine, components, nodeUnit, peerUrlOf, isStarted, textOf } from "./machine.ts";
+import { type Machine, components, isStarted, nodeUnit, peerUrlOf, textOf } from "./machine.ts";
 import * as texts from "./texts.ts";
 import { appPod, consolePod, routerReplica } from "./workloads.ts";
 

@@ -1,7 +1,7 @@
 /** The keys and certificates that all masters share, and what the playbooks do to them. */
-import type { FileContents } from "../../providers/master-comparison/profile.ts";
-import type { CertificateSummary } from "../../providers/openshift/master/certificate-summary.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
+import type { CertificateSummary } from "../../providers/cluster/master/certificate-summary.ts";
+import type { FileContents } from "../../providers/cluster/master/profile.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Machine } from "./machine.ts";
 

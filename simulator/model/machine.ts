@@ -1,7 +1,7 @@
 /** A simulated machine. It is plain data, so that a cluster can be copied and saved. */
-import type { FileContents } from "../../providers/master-comparison/profile.ts";
-import type { MachineLacks } from "../../providers/master-return/new-machine/needs.ts";
-import type { MasterFacts } from "../../providers/openshift/master/facts.ts";
+import type { MasterFacts } from "../../providers/cluster/master/facts.ts";
+import type { MachineLacks } from "../../providers/cluster/master/prerequisites.ts";
+import type { FileContents } from "../../providers/cluster/master/profile.ts";
 
 export const componentPorts = { "etcd.yaml": 2379, "apiserver.yaml": 8443, "controller.yaml": 8444 } as const;
 

@@ -1,9 +1,9 @@
 /** The model's texts, read by the product's parsers. The same few texts are read thousands of times, so results are cached. */
-import { withRecentResults } from "../../providers/collections.ts";
-import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
-import { type FileEntry, serverEntries } from "../../providers/openshift/haproxy/edit.ts";
-import { type FileFacts, fileFromBytes } from "../../providers/openshift/host/facts.ts";
-import { inventoryGroups, readInventories } from "../../providers/openshift/inventory/files.ts";
+import { type FileFacts, fileFromBytes } from "../../providers/cluster/host/facts.ts";
+import { withRecentResults } from "../../providers/formats/collections.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
+import { type FileEntry, serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { haproxyPath } from "./texts.ts";
 
 const cacheSize = 512;

@@ -1,10 +1,10 @@
 /** Pods, PodDisruptionBudgets and a small scheduler. */
-import { type Budget, type Labels, selectsPod } from "../../providers/node-drain/disruption-budgets.ts";
-import type { HostEgress } from "../../providers/openshift/cluster/host-egress.ts";
-import { staysOnNode } from "../../providers/node-drain/drain-rehearsal.ts";
-import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
-import { type PersistentVolume, noVolumes } from "../../providers/node-drain/room/volumes.ts";
-import type { NodeMarks } from "../../providers/openshift/cluster/node-marks.ts";
+import { staysOnNode } from "../../providers/actions/drain/dry-run.ts";
+import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
+import { type Budget, type Labels, selectsPod } from "../../providers/cluster/api/disruption-budgets.ts";
+import type { HostEgress } from "../../providers/cluster/api/host-egress.ts";
+import type { NodeMarks } from "../../providers/cluster/api/node-labels.ts";
+import { type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
 import { shortName } from "./texts.ts";
 
 export interface Node {

@@ -1,5 +1,5 @@
 /** What people, playbooks and clouds do between two runs. */
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { type HostList, type StackConfig, linesOf, newMachineRisk, smallClusterRisks } from "../config.ts";
 import type { StackState } from "../engine.ts";
 import * as install from "../model/install.ts";

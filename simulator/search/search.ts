@@ -1,6 +1,6 @@
 /** A seeded search for stories that break an invariant. The same seed always gives the same stories. */
 import fc from "fast-check";
-import { resourceChain } from "../../providers/chain.ts";
+import { resourceChain } from "../../providers/resources/chain.ts";
 import type { Stop } from "../interruption.ts";
 import { type Violation, classOf } from "../invariants/violation.ts";
 import { type EventName, storyEvents } from "./events.ts";

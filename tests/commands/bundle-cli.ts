@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Plugin, build } from "esbuild";
-import { codeFolder } from "../../providers/text/own-command.ts";
+import { codeFolder } from "../../providers/formats/text/own-command.ts";
 
 /** Each module keeps the `import.meta` of its source file. */
 const sourcePaths: Plugin = {

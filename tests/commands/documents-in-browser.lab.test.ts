@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planHtml } from "../../commands/documents/plan-html.ts";
-import { planDocument } from "../../providers/pages/document.ts";
-import { mastersOf, removalPlanOf } from "../change/world.ts";
+import { planDocument } from "../../providers/engine/pages/document.ts";
+import { planOf } from "../engine/pages/plan.ts";
 import { onlyWithAll } from "../lab/stack.ts";
-import { planOf } from "../pages/plan.ts";
+import { mastersOf, removalPlanOf } from "../support/world.ts";
 import { inBrowser } from "./browser.ts";
 
 const { world, change } = removalPlanOf(4, [3]);

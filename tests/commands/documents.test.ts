@@ -16,16 +16,17 @@ import { html } from "../../commands/documents/html.ts";
 import { planHtml } from "../../commands/documents/plan-html.ts";
 import { planMarkdown } from "../../commands/documents/plan-markdown.ts";
 import { recordHtml } from "../../commands/documents/record-html.ts";
-import type { World } from "../../providers/change/world.ts";
-import { changedFiles } from "../../providers/lifecycle/approval.ts";
-import { HaproxyConfig } from "../../providers/openshift/haproxy/config.ts";
-import { leavingHostNames, leavingNodes } from "../../providers/openshift/host/change-hosts.ts";
-import { isReachable } from "../../providers/openshift/host/facts.ts";
-import { InventoryTexts } from "../../providers/openshift/inventory/texts.ts";
-import { standingNow } from "../../providers/pages/cluster-standing.ts";
-import { type PlanDocument, planDocument, planSchema } from "../../providers/pages/document.ts";
+import { isReachable } from "../../providers/cluster/host/facts.ts";
+import { changedFiles } from "../../providers/engine/lifecycle/approval.ts";
+import { leavingHostNames, leavingNodes } from "../../providers/engine/model/change-hosts.ts";
+import type { World } from "../../providers/engine/model/world.ts";
+import { standingNow } from "../../providers/engine/pages/cluster-status.ts";
+import { type PlanDocument, planDocument, planSchema } from "../../providers/engine/pages/document.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
+import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
+import { checkSettings } from "../../providers/formats/settings.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
-import { checkSettings } from "../../providers/settings.ts";
+import { planOf } from "../engine/pages/plan.ts";
 import {
   fileFactsOf,
   healthyWorld,
@@ -36,8 +37,7 @@ import {
   settingsWith,
   withCluster,
   withMaster,
-} from "../change/world.ts";
-import { planOf } from "../pages/plan.ts";
+} from "../support/world.ts";
 
 const made = new Date("2026-12-20T10:00:00Z");
 const { world, change } = removalPlanOf(4, [3]);

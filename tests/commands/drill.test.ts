@@ -7,8 +7,8 @@ import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { drillHtml, drillProblems, drillText } from "../../commands/documents/drill-page.ts";
 import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { lastDrillsIn } from "../../providers/backup-drill/look-drills.ts";
-import { type BootedSet, type DrillReport, drillSchema, drillSummaryOf } from "../../providers/backup-drill/report.ts";
+import { lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
+import { type BootedSet, type DrillReport, drillSchema, drillSummaryOf } from "../../providers/backup/drill/report.ts";
 import { readRecord } from "../../providers/remote/record/read.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 

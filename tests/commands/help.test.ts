@@ -9,7 +9,7 @@ import { lockOptions } from "../../commands/lock.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { recordOptions } from "../../commands/record.ts";
 import { restoreOptions } from "../../commands/restore.ts";
-import { codeFolder } from "../../providers/text/own-command.ts";
+import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { assertHelpEnding, cliSays } from "./help.ts";
 
 for (const [name, help] of Object.entries(helpByName).filter(([name]) => !(name in helpOfPulumi)))

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { codeFolder } from "../../providers/text/own-command.ts";
+import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { runCli } from "./cli.ts";
 
 export function cliSays(...words: readonly string[]): { status: number | null; lines: string[] } {

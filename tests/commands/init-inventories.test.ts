@@ -9,8 +9,8 @@ import { parse } from "yaml";
 import { configText } from "../../commands/init/files.ts";
 import { findProjectSetup } from "../../commands/init/setup.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
-import { mapValues } from "../../providers/collections.ts";
-import { type Settings, declaredHosts } from "../../providers/settings.ts";
+import { mapValues } from "../../providers/formats/collections.ts";
+import { type Settings, declaredHosts } from "../../providers/formats/settings.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
 
 const servers: Server[] = [];

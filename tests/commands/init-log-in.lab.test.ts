@@ -7,9 +7,9 @@ import { configText } from "../../commands/init/files.ts";
 import { findProjectSetup } from "../../commands/init/setup.ts";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
-import { ownLogInOf } from "../../providers/change/log-ins.ts";
+import { ownLogInOf } from "../../providers/engine/model/logins.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import type { Settings } from "../../providers/settings.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
 import { keygen, startSshd, testUser } from "../remote/sshd.ts";
 

@@ -8,10 +8,10 @@ import { type AskedHost, clusterAddress } from "../../commands/init/addresses.ts
 import { configText } from "../../commands/init/files.ts";
 import { hostsOfInventory, scaleUpNotes } from "../../commands/init/hosts.ts";
 import { migratedState } from "../../commands/migrate.ts";
+import type { ClusterNode } from "../../providers/cluster/api/facts.ts";
 import { shim } from "../../providers/dynamic.ts";
-import type { ClusterNode } from "../../providers/openshift/cluster/facts.ts";
-import { readInventories } from "../../providers/openshift/inventory/files.ts";
-import { type HaproxySettings, checkSettings } from "../../providers/settings.ts";
+import { readInventories } from "../../providers/formats/inventory/files.ts";
+import { type HaproxySettings, checkSettings } from "../../providers/formats/settings.ts";
 
 const sampleInventory = `[masters]
 m0.example.com ansible_host=10.99.0.8

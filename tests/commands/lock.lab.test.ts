@@ -4,13 +4,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
+import { lockOptions } from "../../commands/lock.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { lookAtHostLock } from "../../providers/remote/lock/look.ts";
+import { lookAtHostLock } from "../../providers/remote/lock/inspect.ts";
 import { ownerInWords } from "../../providers/remote/lock/owner.ts";
 import { clearLockScript, lockPath } from "../../providers/remote/lock/script.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { sh } from "../../providers/text/quote.ts";
-import { lockOptions } from "../../commands/lock.ts";
 import { FreezableLink, LockRun } from "../remote/lock/lock-run.ts";
 import { type Sshd, startMaster, testUser } from "../remote/sshd.ts";
 

@@ -8,8 +8,8 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { cliWords, writeProject, runCli, stackText } from "./cli.ts";
 
 const project = writeProject({

@@ -7,11 +7,11 @@ import { test } from "node:test";
 import { readApprovedOption, upApproved } from "../../commands/approved.ts";
 import { doctorOptions as doctorOrder } from "../../commands/doctor.ts";
 import { planOptions } from "../../commands/plan.ts";
-import { planVariable, refusalUnlessApproved } from "../../providers/lifecycle/approval.ts";
-import { planDocument } from "../../providers/pages/document.ts";
+import { planVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
+import { planDocument } from "../../providers/engine/pages/document.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
-import { mastersOf, removalPlanOf } from "../change/world.ts";
-import { planOf } from "../pages/plan.ts";
+import { planOf } from "../engine/pages/plan.ts";
+import { mastersOf, removalPlanOf } from "../support/world.ts";
 
 const split = (text: string): string[] => text.split(" ").filter(Boolean);
 

@@ -4,9 +4,9 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "n
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { type RecordEntry, recordLineOf } from "../../providers/remote/record/entries.ts";
 import { recordOptions } from "../../commands/record.ts";
-import { writeProject, runCli, stackText } from "./cli.ts";
+import { type RecordEntry, recordLineOf } from "../../providers/remote/record/entries.ts";
+import { runCli, stackText, writeProject } from "./cli.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "record-tool-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

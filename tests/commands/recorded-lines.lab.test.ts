@@ -7,13 +7,13 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { transcriptLines } from "../../commands/transcript-file.ts";
-import { runEndInWords } from "../../providers/remote/record/read.ts";
-import { type Settings, settingsFrom } from "../../providers/settings.ts";
 import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { type JournalLines, readJournals, runsOnlyInJournals, proveRecord } from "../../commands/recorded-lines.ts";
-import { RecordingRun, type Recorder, startRecorder } from "../remote/record/recorder.ts";
+import { type JournalLines, proveRecord, readJournals, runsOnlyInJournals } from "../../commands/recorded-lines.ts";
+import { transcriptLines } from "../../commands/transcript-file.ts";
+import { type Settings, settingsFrom } from "../../providers/formats/settings.ts";
+import { runEndInWords } from "../../providers/remote/record/read.ts";
+import { type Recorder, RecordingRun, startRecorder } from "../remote/record/recorder.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "recorded-"));
 let recorder: Recorder;

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { chooseStack, readProject, readStackConfig } from "../../commands/stack-file.ts";
-import { programRoot } from "../../providers/text/own-command.ts";
+import { programRoot } from "../../providers/formats/text/own-command.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 
 const two = writeProject({

@@ -4,8 +4,8 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import ts from "typescript";
-import { resourceChain } from "../../providers/chain.ts";
-import type { ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
+import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import { resourceChain } from "../../providers/resources/chain.ts";
 
 const folder = join(import.meta.dirname, "../../components");
 

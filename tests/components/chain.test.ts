@@ -11,8 +11,8 @@ import { getMonitor } from "@pulumi/pulumi/runtime/settings.js";
 import { ControlPlane } from "../../components/control-plane.ts";
 import type { ControlPlaneSettings } from "../../components/given-settings.ts";
 import { poolCommand } from "../../components/pool-command.ts";
-import { resourceChain as providers } from "../../providers/chain.ts";
-import { mastersOf, settingsWith } from "../change/world.ts";
+import { resourceChain as providers } from "../../providers/resources/chain.ts";
+import { mastersOf, settingsWith } from "../support/world.ts";
 
 const token = "hunter2-the-token";
 const f5 = { kind: "command", set: "./f5.sh set", verify: "./f5.sh verify", environment: { F5_TOKEN: token } };

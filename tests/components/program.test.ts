@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, it, mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
-import { settingsWith, mastersOf } from "../change/world.ts";
+import { settingsWith, mastersOf } from "../support/world.ts";
 
 const home = mkdtempSync(join(tmpdir(), "program-"));
 const pulumiEnvironment = { PULUMI_HOME: home, PULUMI_IGNORE_AMBIENT_PLUGINS: "1" };

@@ -1,12 +1,12 @@
 /** Which fault is due at which step: every kind in every phase that makes sense, at every step of a decommission. */
-import { resourceChain } from "../../providers/chain.ts";
-import type { ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
+import type { ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
 import {
   type FaultKind,
   type FaultPhase,
   faultKinds,
   phasesOf,
 } from "../../providers/remote/fault-injection/faults.ts";
+import { resourceChain } from "../../providers/resources/chain.ts";
 
 export interface StepFault {
   readonly phase: FaultPhase;

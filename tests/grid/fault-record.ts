@@ -3,7 +3,7 @@
  * up.
  */
 import { z } from "zod";
-import { median } from "../../providers/collections.ts";
+import { median } from "../../providers/formats/collections.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
 
 const count = z.int().nonnegative();

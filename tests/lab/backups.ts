@@ -16,15 +16,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { stackFiles } from "../../lab/stack.ts";
-import { etcdConfigContent, masterContent } from "../../providers/archive/archive-script.ts";
-import { archiveState, manifestPath } from "../../providers/archive/remote/local-archive.ts";
-import { type SnapshotOptions, snapshotFlaw, takeSnapshot } from "../../providers/etcd-snapshot/apply.ts";
-import { type BackupOptions, takeArchive } from "../../providers/master-backup/apply.ts";
-import { parseEndpointStatus } from "../../providers/openshift/etcd/answers.ts";
-import { etcdctlCommand } from "../../providers/openshift/etcd/command.ts";
+import { type BackupOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
+import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
+import { etcdConfigContent, masterContent } from "../../providers/cluster/archive/script.ts";
+import { etcdctlCommand } from "../../providers/cluster/etcd/command.ts";
+import { parseEndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { sh } from "../../providers/text/quote.ts";
+import { type SnapshotOptions, snapshotFlaw, takeSnapshot } from "../../providers/resources/etcd-snapshot/apply.ts";
 import { eventually } from "./stack.ts";
 
 const connections = new Connections({

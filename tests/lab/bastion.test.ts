@@ -7,7 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { resetLab } from "../../lab/lab.ts";
-import { sh } from "../../providers/text/quote.ts";
+import { sh } from "../../providers/formats/text/quote.ts";
 import { putFilesIn } from "../remote/home.ts";
 import { keygen } from "../remote/sshd.ts";
 import { makeProjectFolder, npmInstall, runWithEnvironment, tarball } from "./installed.ts";

@@ -8,11 +8,11 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { storedBackups } from "../../providers/archive/remote/stored-sets.ts";
-import { type BackupSet, backupSetsOf } from "../../providers/archive/sets.ts";
-import { type DrillReport, drillSchema } from "../../providers/backup-drill/report.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
-import { flipByteIn, newAuthority, repackBackup, resealBackup } from "../backup-drill/spoil.ts";
+import { type DrillReport, drillSchema } from "../../providers/backup/drill/report.ts";
+import { type BackupSet, backupSetsOf } from "../../providers/backup/sets.ts";
+import { storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
+import { flipByteIn, newAuthority, repackBackup, resealBackup } from "../backup/drill/spoil.ts";
 import { assertMembers, assertNothingToDo, refusedPreview } from "./members.ts";
 import {
   TestStack,

@@ -2,7 +2,7 @@
  * What a run does to the hosts, as they tell it themselves, against its plan: every file below /etc, and every command
  * that changes something.
  */
-import type { PlanDocument, StepDocument } from "../../providers/pages/document.ts";
+import type { PlanDocument, StepDocument } from "../../providers/engine/pages/document.ts";
 import { fingerprintOf, runScriptOn } from "./stack.ts";
 
 /** Where a host writes down which programs were run on it. */

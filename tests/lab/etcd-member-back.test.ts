@@ -3,11 +3,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { masterFacts } from "../../providers/openshift/master/facts.ts";
-import { masterProbe } from "../../providers/openshift/master/probe.ts";
-import { apiProcessesOn } from "./returns.ts";
 import { resetLab } from "../../lab/lab.ts";
+import { masterFacts } from "../../providers/cluster/master/facts.ts";
+import { masterProbe } from "../../providers/cluster/master/probe.ts";
 import { assertDoneWithoutRisks, assertMembers, assertNothingToDo, besideClients, refusedPreview } from "./members.ts";
+import { apiProcessesOn } from "./returns.ts";
 import { TestStack, assertSucceeded, eventually, makeLeader, memberIdsByHost, runScriptOn } from "./stack.ts";
 
 const threeMasters = ["master-0", "master-1", "master-2"];

@@ -1,7 +1,7 @@
 /** A retirement with `etcHosts: clean` and `credentials: destroy`, the report on it, and the master's return. */
 import assert from "node:assert/strict";
 import { qualifiedName } from "../../lab/cluster.ts";
-import type { FollowUpReport } from "../../providers/follow-up/report.ts";
+import type { FollowUpReport } from "../../providers/checks/follow-up/report.ts";
 import { shortName } from "../../simulator/model/texts.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { bringBack } from "./returns.ts";

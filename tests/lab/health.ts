@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { type Diagnosis, diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import { qualifiedName } from "../../lab/cluster.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { oneLineOf } from "../simulation/support.ts";
 import { declareMaster } from "./replacements.ts";
 import { bringBack } from "./returns.ts";

@@ -6,9 +6,9 @@ import { everyHost, isMasterName, qualifiedName, workFolder } from "../../lab/cl
 import { loadInWords, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { startWriter, writtenInWords } from "../../lab/writer.ts";
-import { planVariable } from "../../providers/lifecycle/approval.ts";
-import { inventoryGroups, readInventories } from "../../providers/openshift/inventory/files.ts";
-import { type PlanDocument, planSchema } from "../../providers/pages/document.ts";
+import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
+import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
 import { approvedVariable } from "../../providers/remote/record/origin.ts";
 import { ObservedEffects } from "./effects.ts";
 import { type PulumiRun, type TestStack, askEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";

@@ -7,7 +7,7 @@ import { qualifiedName } from "../../lab/cluster.ts";
 import type { NodeSimulator } from "../../lab/simulated-nodes.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { allowNoDisruption, allowOneDisruption } from "../../lab/workloads.ts";
-import type { RetirementRecord } from "../../providers/retirement-report/record.ts";
+import type { RetirementRecord } from "../../providers/engine/pages/retirement-record.ts";
 import { assertNothingToDo, upAsPlanned } from "./members.ts";
 import {
   besideRouteClients,

@@ -4,14 +4,14 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
-import { resetLab } from "../../lab/lab.ts";
 import { containerName } from "../../lab/hosts.ts";
+import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { backupTests } from "./backups.ts";
-import { loadBalancerTests } from "./load-balancer.ts";
 import { leavingHostTests } from "./leaving-host.ts";
+import { loadBalancerTests } from "./load-balancer.ts";
 import { membershipTests } from "./membership.ts";
-import { type PulumiRun, TestStack, eventually, fingerprintOf, runScriptOn, onlyWithAll } from "./stack.ts";
+import { type PulumiRun, TestStack, eventually, fingerprintOf, onlyWithAll, runScriptOn } from "./stack.ts";
 
 let stack: TestStack;
 const inside = (host: string, script: string) =>

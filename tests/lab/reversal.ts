@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { qualifiedName } from "../../lab/cluster.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { assertMembers, assertNothingToDo } from "./members.ts";
 import { assertBack, editedFilesOn } from "./returns.ts";
 import { type TestStack, assertSucceeded, fingerprintOf, runScriptOn } from "./stack.ts";

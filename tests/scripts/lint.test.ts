@@ -36,15 +36,18 @@ const impure: [string, RegExp][] = [
   [`import { spawnSync } from "node:child_process";\nexport const a = spawnSync;\n`, /imports: .*no file/],
   [`import { env } from "node:process";\nexport const a = env;\n`, /imports: .*environment/],
   [`import { randomUUID } from "node:crypto";\nexport const a = randomUUID();\n`, /imports: .*no chance/],
-  [`import { a } from "../remote/ssh/connections.ts";\nexport const b: unknown = a;\n`, /imports: .*effects live/],
+  [`import { a } from "../../remote/ssh/connections.ts";\nexport const b: unknown = a;\n`, /imports: .*effects live/],
   [
-    `import type { A } from "../remote/ssh/connections.ts";\nexport const b = (a: A): A => a;\n`,
+    `import type { A } from "../../remote/ssh/connections.ts";\nexport const b = (a: A): A => a;\n`,
     /imports: .*effects live/,
   ],
-  [`export * from "../remote/ssh/connections.ts";\n`, /imports: .*effects live/],
-  [`import { a } from "./look.ts";\nexport const b: unknown = a;\n`, /imports: .*effects live/],
-  [`import { a } from "../node-drain/apply-return.ts";\nexport const b: unknown = a;\n`, /imports: .*effects live/],
-  [`import type { A } from "../lifecycle/session.ts";\nexport const b = (a: A): A => a;\n`, /imports: .*effects live/],
+  [`export * from "../../remote/ssh/connections.ts";\n`, /imports: .*effects live/],
+  [`import { a } from "./collect.ts";\nexport const b: unknown = a;\n`, /imports: .*effects live/],
+  [`import { a } from "./apply-wait.ts";\nexport const b: unknown = a;\n`, /imports: .*effects live/],
+  [
+    `import type { A } from "../../engine/lifecycle/session.ts";\nexport const b = (a: A): A => a;\n`,
+    /imports: .*effects live/,
+  ],
   [`import * as pulumi from "@pulumi/pulumi";\nexport const a = pulumi.getStack();\n`, /imports: .*engine/],
   [`import { Client } from "ssh2";\nexport const a = new Client();\n`, /imports: .*engine nor SSH/],
   [`export const a = import("node:fs");\n`, /syntax: .*at run time/],
@@ -60,10 +63,11 @@ const impure: [string, RegExp][] = [
 
 suite("what is not named as an effect is pure, and lint holds it to that", () => {
   for (const [text, name] of pure)
-    test(`allowed: ${name}`, async () => assert.deepEqual(await complaints("providers/node-drain/plan.ts", text), []));
+    test(`allowed: ${name}`, async () =>
+      assert.deepEqual(await complaints("providers/resources/node-drain/plan.ts", text), []));
   for (const [text, complaint] of impure)
     test(`refused: ${text.split("\n")[0] ?? ""}`, async () => {
-      const found = await complaints("providers/node-drain/plan.ts", text);
+      const found = await complaints("providers/resources/node-drain/plan.ts", text);
       assert.ok(
         found.some((message) => /^no-restricted-/.test(message) && complaint.test(message)),
         found.join("\n") || "nothing was found",
@@ -72,15 +76,15 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
   const clock = `export const a = Date.now();\n`;
   for (const file of [
     "components/pool-command.ts",
-    "providers/openshift/inventory/yaml/read.ts",
+    "providers/formats/inventory/yaml/read.ts",
     "providers/remote/lock/owner.ts",
     "providers/remote/record/read.ts",
-    "providers/settings.ts",
+    "providers/formats/settings.ts",
   ])
     test(`${file} too`, async () => assert.match((await complaints(file, clock)).join("\n"), /syntax: .*no clock/));
   for (const file of [
-    "providers/node-drain/apply.ts",
-    "providers/node-drain/look.ts",
+    "providers/resources/node-drain/apply.ts",
+    "providers/actions/drain/collect-pdbs.ts",
     "providers/remote/lock/take-lock.ts",
   ])
     test(`not ${file}`, async () => assert.deepEqual(await complaints(file, clock), []));
@@ -93,14 +97,18 @@ suite("what is not named as an effect is pure, and lint holds it to that", () =>
 test("only providers/remote/ssh/ speaks SSH", async () => {
   const text = `import { Client } from "ssh2";\nexport const a = new Client();\n`;
   const rule = /^no-restricted-imports: .*only providers\/remote\/ssh\/ speaks SSH/;
-  for (const file of ["tools/say.ts", "providers/remote/lock/take-lock.ts", "providers/node-drain/apply.ts"])
+  for (const file of ["tools/say.ts", "providers/remote/lock/take-lock.ts", "providers/resources/node-drain/apply.ts"])
     assert.ok((await complaints(file, text)).some((message) => rule.test(message)));
   assert.deepEqual(await complaints("providers/remote/ssh/connect.ts", text), []);
 });
 
 test("what works on hosts does not speak to the engine", async () => {
   const text = `import * as pulumi from "@pulumi/pulumi";\nexport const a = pulumi.getStack();\n`;
-  for (const file of ["providers/lifecycle/session.ts", "providers/chain.ts", "providers/node-drain/resource.ts"])
+  for (const file of [
+    "providers/engine/lifecycle/session.ts",
+    "providers/resources/chain.ts",
+    "providers/resources/node-drain/resource.ts",
+  ])
     assert.match((await complaints(file, text)).join("\n"), /no-restricted-imports: .*speak to the engine/);
   for (const file of ["providers/engine-providers.ts", "components/control-plane.ts"])
     assert.deepEqual(await complaints(file, text), []);
@@ -114,7 +122,7 @@ test("one file may use private parts of a library", async () => {
 
 test("typed rules are enabled for every TypeScript file", async () => {
   const typed = new ESLint({ cwd: root });
-  for (const file of ["providers/text/quote.ts", "tools/say.ts", "tests/scripts/lint.test.ts"]) {
+  for (const file of ["providers/formats/text/quote.ts", "tools/say.ts", "tests/scripts/lint.test.ts"]) {
     const { rules, languageOptions } = (await typed.calculateConfigForFile(file)) as {
       rules: Record<string, [severity: number]>;
       languageOptions: { parserOptions: { projectService: unknown } };

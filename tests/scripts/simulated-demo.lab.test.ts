@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { programRoot } from "../../providers/text/own-command.ts";
+import { programRoot } from "../../providers/formats/text/own-command.ts";
 
 test("without root, the demo simulates the hosts and says so", async () => {
   // in a user namespace of its own, the process is `nobody` and has no capabilities

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { codeFolder } from "../../providers/text/own-command.ts";
+import { codeFolder } from "../../providers/formats/text/own-command.ts";
 import { selectLabTests, selectQuickTests } from "../../scripts/testing/selection.ts";
 import { mainStories, testFilesOf, tierPatterns } from "../../scripts/testing/tiers.ts";
 
@@ -33,11 +33,15 @@ test("no file of npm test starts a server of the lab or depends on the user", ()
 });
 
 test("npm test takes a file, a folder, a part of a path or a part of a title", () => {
-  for (const word of ["tests/text/quote.test.ts", join(codeFolder, "tests/text/quote.test.ts"), "text/quote"])
-    assert.deepEqual(selectQuickTests([word]), { files: ["tests/text/quote.test.ts"] });
+  for (const word of [
+    "tests/formats/text/quote.test.ts",
+    join(codeFolder, "tests/formats/text/quote.test.ts"),
+    "text/quote",
+  ])
+    assert.deepEqual(selectQuickTests([word]), { files: ["tests/formats/text/quote.test.ts"] });
   assert.deepEqual(
-    selectQuickTests(["tests/archive/"]).files,
-    testFilesOf("quick").filter((path) => path.startsWith("tests/archive/")),
+    selectQuickTests(["tests/backup/"]).files,
+    testFilesOf("quick").filter((path) => path.startsWith("tests/backup/")),
   );
   const title = "is in exactly one tier";
   assert.deepEqual(selectQuickTests([title]), { files: ["tests/scripts/tiers.test.ts"], title });

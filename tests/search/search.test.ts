@@ -1,7 +1,7 @@
 /** The seeded search on the simulated cluster. `npm run simulate` runs it for any seeds and any time. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { nodeDrain } from "../../providers/node-drain/resource.ts";
+import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
 import { describeFinding, searchStories } from "../../simulator/search/search.ts";
 
 /** A faster machine stops at the same story, so that it cannot find what a slower one does not. */

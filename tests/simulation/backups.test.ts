@@ -1,12 +1,12 @@
 /** Whether the archives on this machine have what a later restore needs. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { Step } from "../../providers/engine/model/step.ts";
 import { changesCluster } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import type { Archive } from "../../simulator/model/cluster.ts";
 import { serialPaths, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { Step } from "../../providers/change/step.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 import { assertNoUpdate, etcdName, kindsInOrder, masterName, oneLineOf, quickUp } from "./support.ts";
 

@@ -10,7 +10,7 @@ import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack, preparedOnce } from "../../simulator/prepared-stacks.ts";
 import { asFirstRelease } from "../../simulator/released-state.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
-import { sampleOf } from "../samples.ts";
+import { sampleOf } from "../support/samples.ts";
 import {
   assertNoAction,
   masterName,

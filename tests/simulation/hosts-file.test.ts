@@ -1,13 +1,13 @@
 /** `etcHosts: clean` in whole runs: what is deleted, what is kept, and what a return puts back. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { hostsFilePath } from "../../providers/hosts-file/entries.ts";
+import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
+import type { StackConfig } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { addNode, editHaproxies, installNode, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
-import type { StackConfig } from "../../simulator/config.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
 
 const [m0, m2, m3] = [site.master(0).name, site.master(2).name, site.master(3).name];

@@ -1,15 +1,15 @@
 /** Each invariant can fail: the product is broken on purpose, in a story that is fine otherwise. */
 import assert from "node:assert/strict";
 import { type TestContext, it } from "node:test";
-import type { Step } from "../../providers/change/step.ts";
-import type { Inputs, ResourceKind } from "../../providers/lifecycle/resource-definition.ts";
-import { ansibleInventory } from "../../providers/ansible-inventory/resource.ts";
-import { masterBackup } from "../../providers/master-backup/resource.ts";
-import { masterReturn } from "../../providers/master-return/resource.ts";
-import { nodeDrain } from "../../providers/node-drain/resource.ts";
-import { preflight } from "../../providers/preflight/resource.ts";
-import { staticPods } from "../../providers/static-pods/resource.ts";
-import { Refusal } from "../../providers/text/refusal.ts";
+import type { Inputs, ResourceKind } from "../../providers/engine/lifecycle/resource-definition.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { ansibleInventory } from "../../providers/resources/ansible-inventory/resource.ts";
+import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
+import { masterReturn } from "../../providers/resources/master-return/resource.ts";
+import { nodeDrain } from "../../providers/resources/node-drain/resource.ts";
+import { preflight } from "../../providers/resources/preflight/resource.ts";
+import { staticPods } from "../../providers/resources/static-pods/resource.ts";
 import { classOf } from "../../simulator/invariants/violation.ts";
 import type { EventName } from "../../simulator/search/events.ts";
 import { type Story, playStory } from "../../simulator/search/story.ts";

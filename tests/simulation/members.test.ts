@@ -1,7 +1,7 @@
 /** Etcd members that leave on their own, are down, or join again. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";

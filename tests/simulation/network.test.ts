@@ -1,7 +1,7 @@
 /** A returning master gets no requests until OpenShift SDN works on it. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import type { Step } from "../../providers/change/step.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { reinstall } from "../../simulator/model/install.ts";

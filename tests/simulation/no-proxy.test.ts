@@ -1,8 +1,8 @@
 /** What NO_PROXY gains when a master is added or returns. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { noProxyList } from "../../providers/openshift/master/config.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { noProxyList } from "../../providers/formats/master-config.ts";
 import { addMaster, installCluster, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import type { NamedHost } from "../../simulator/model/texts.ts";

@@ -1,11 +1,11 @@
 /** Nodes that are retired by their lines. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { scheduleOf } from "../../providers/change/schedule.ts";
-import type { Step } from "../../providers/change/step.ts";
-import { groupBy } from "../../providers/collections.ts";
-import type { Budget } from "../../providers/node-drain/disruption-budgets.ts";
-import type { RoomPod } from "../../providers/node-drain/room/facts.ts";
+import type { RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
+import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
+import { scheduleOf } from "../../providers/engine/model/schedule.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { groupBy } from "../../providers/formats/collections.ts";
 import type { StackConfig } from "../../simulator/config.ts";
 import { describeStep } from "../../simulator/describe.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";

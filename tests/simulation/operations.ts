@@ -1,5 +1,5 @@
 /** The main operations on a model of the lab, and the comparison of their steps with those on the lab itself. */
-import { groupBy, mapValues } from "../../providers/collections.ts";
+import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { readEntry } from "../../providers/remote/record/read.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
 import { killAt } from "../../simulator/interruption.ts";

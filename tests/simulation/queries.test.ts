@@ -1,8 +1,8 @@
 /** How often a run queries the hosts, and that one query still finds the drift. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mapValues } from "../../providers/collections.ts";
-import type { Probes } from "../../providers/lifecycle/probes.ts";
+import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
+import { mapValues } from "../../providers/formats/collections.ts";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import type { Stack } from "../../simulator/stack.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
-import type { RememberedHosts } from "../../providers/change/world.ts";
-import { unhideProperties } from "../../providers/lifecycle/provider.ts";
-import { settingsFrom } from "../../providers/settings.ts";
+import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
+import type { RememberedHosts } from "../../providers/engine/model/world.ts";
+import { settingsFrom } from "../../providers/formats/settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
 import { playOnModel, stepsInTranscript } from "./operations.ts";

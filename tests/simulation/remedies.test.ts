@@ -6,10 +6,10 @@ import { describe, it } from "node:test";
 import ts from "typescript";
 import { parse } from "yaml";
 import { z } from "zod";
-import { mapValues } from "../../providers/collections.ts";
-import { type Unknown, isReachable } from "../../providers/openshift/host/facts.ts";
-import { settingsSchema } from "../../providers/settings.ts";
-import type { RefusalCode } from "../../providers/text/refusal-codes.ts";
+import { type Unknown, isReachable } from "../../providers/cluster/host/facts.ts";
+import { mapValues } from "../../providers/formats/collections.ts";
+import { settingsSchema } from "../../providers/formats/settings.ts";
+import type { RefusalCode } from "../../providers/formats/text/refusal-codes.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { addMaster, editHaproxies, installCluster, reinstall, site } from "../../simulator/model/install.ts";
 import { type NamedHost, backendText } from "../../simulator/model/texts.ts";
@@ -17,7 +17,7 @@ import { appPod, nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../../simulator/prepared-stacks.ts";
 import { asFormat2 } from "../../simulator/released-state.ts";
 import { Stack, type UpOptions } from "../../simulator/stack.ts";
-import { beforeArrival, withFinishedFiles } from "../ledger/stories.ts";
+import { beforeArrival, withFinishedFiles } from "../engine/ledger/stories.ts";
 import { etcdName, masterName, nodeName, powerOff, quickUp } from "./support.ts";
 
 interface Scenario {

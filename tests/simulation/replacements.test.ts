@@ -1,12 +1,12 @@
 /** A master is replaced: by an empty machine at its address, or by one that was scaled up. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isStillDue } from "../../providers/change/read-back.ts";
-import type { Step } from "../../providers/change/step.ts";
-import { mapValues } from "../../providers/collections.ts";
-import { refusalOfUnshownEdit, shownFiles } from "../../providers/lifecycle/outcome.ts";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { sha256Hex } from "../../providers/text/sha256.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
+import { refusalOfUnshownEdit, shownFiles } from "../../providers/engine/lifecycle/outcome.ts";
+import { isStillDue } from "../../providers/engine/model/read-back.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import { mapValues } from "../../providers/formats/collections.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import {
@@ -24,13 +24,13 @@ import type { Stack } from "../../simulator/stack.ts";
 import {
   afterEachKill,
   assertNoUpdate,
+  kindsInOrder,
   masterName,
   nodeName,
   powerOff,
   quickUp,
   refusalOfUp,
   startedOn,
-  kindsInOrder,
   textsOfSite,
 } from "./support.ts";
 

@@ -1,25 +1,25 @@
 /** A retired master comes back by its line. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
-import { apiCertificatePath } from "../../providers/openshift/master/certificates.ts";
+import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { type Cluster, masterRoleLabel } from "../../simulator/model/cluster.ts";
 import { authorityOf, installCluster, setPower } from "../../simulator/model/install.ts";
 import { type Machine, textOf } from "../../simulator/model/machine.ts";
 import { preparedOnce } from "../../simulator/prepared-stacks.ts";
 import { Stack } from "../../simulator/stack.ts";
-import { sampleOf } from "../samples.ts";
+import { sampleOf } from "../support/samples.ts";
 import {
   afterEachKill,
   assertNoAction,
   assertNoUpdate,
+  kindsInOrder,
   masterName,
   nodeName,
   quickUp,
   refusalOfUp,
   startedOn,
-  kindsInOrder,
   textsOfSite,
 } from "./support.ts";
 

@@ -1,7 +1,7 @@
 /** Operations that meet: in one change, after an interruption, or months apart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { masterPaths } from "../../providers/openshift/host/paths.ts";
+import { masterPaths } from "../../providers/cluster/paths.ts";
 import { newMachineRisk, smallClusterRisks } from "../../simulator/config.ts";
 import { failAt, killAt } from "../../simulator/interruption.ts";
 import { completeArchivesOf } from "../../simulator/model/archives.ts";

@@ -1,9 +1,9 @@
 /** A haproxy that runs on a master or a node. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Ledger, emptyLedger } from "../../providers/ledger/ledger.ts";
-import { requestsOf } from "../../providers/ledger/requests.ts";
-import { checkSettings } from "../../providers/settings.ts";
+import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
+import { requestsOf } from "../../providers/engine/ledger/requests.ts";
+import { checkSettings } from "../../providers/formats/settings.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { editHaproxies, installCluster, installHaproxy, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";

@@ -1,12 +1,12 @@
 /** What the stories on the simulated cluster share. */
 import assert from "node:assert/strict";
-import type { Step } from "../../providers/change/step.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
 import { type Stop, killAt } from "../../simulator/interruption.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
 import type { Run, Stack } from "../../simulator/stack.ts";
-import { sampleOf } from "../samples.ts";
+import { sampleOf } from "../support/samples.ts";
 
 export const masterName = (n: number): string => site.master(n).name;
 export const nodeName = (n: number): string => site.node(n).name;

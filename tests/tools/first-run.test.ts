@@ -27,8 +27,8 @@ suite("before", () => {
 suite("after a failure", () => {
   const messageFrom = (env: Record<string, string | undefined>, ...words: string[]) => {
     const module = new URL("../../tools/first-run.ts", import.meta.url).href;
-    const needs = new URL("../../tools/needs.ts", import.meta.url).href;
-    const program = `import { withCommandToGoOn } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(needs)};
+    const command = new URL("../../tools/command.ts", import.meta.url).href;
+    const program = `import { withCommandToGoOn } from ${JSON.stringify(module)}; import { Failed } from ${JSON.stringify(command)};
       console.log(withCommandToGoOn(new Failed("compiling a failed")).message)`;
     const args = ["--disable-warning=ExperimentalWarning", "--input-type=module", "--eval", program, "--", ...words];
     return spawnSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, ...env } }).stdout;

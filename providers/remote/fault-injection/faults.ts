@@ -2,7 +2,7 @@
  * Faults on purpose, as `OPENSHIFT_MASTERS_FAULT` names them: `<resource>:<step>:<before|in|after>:<kind>`, several
  * joined by commas. The step is its number among those that are left, or what it does (`remove-member`).
  */
-import { Refusal } from "../../text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 
 const phases = ["before", "in", "after"] as const;
 

@@ -1,4 +1,4 @@
-import { escapeControls, lastLines } from "../../text/quote.ts";
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 
 /**
  * What is known about the host after a failure: nothing was sent (`not-done`), the command ran and said no (`failed`),

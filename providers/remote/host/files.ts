@@ -1,11 +1,11 @@
 /** Files on a host, byte for byte: read with the hash that a later replacement must still find. */
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
-import { type FileFacts, fileFromBytes } from "../../openshift/host/facts.ts";
-import { maskLine } from "../../text/mask.ts";
-import { sh } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
-import { sha256Hex } from "../../text/sha256.ts";
+import { type FileFacts, fileFromBytes } from "../../cluster/host/facts.ts";
+import { maskLine } from "../../formats/text/mask.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
 import { replaceScript, replaceStops } from "./replace-script.ts";

@@ -1,6 +1,6 @@
 import type { Readable } from "node:stream";
-import type { Unknown, Unreachable } from "../../openshift/host/facts.ts";
-import { messageOf } from "../../text/refusal.ts";
+import type { Unknown, Unreachable } from "../../cluster/host/facts.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
 import type { RemoteError } from "./errors.ts";
 
 /** How a command is run. */

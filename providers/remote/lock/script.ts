@@ -1,7 +1,7 @@
 /** The lock on a master, as shell: taken and held, looked at, and cleared of holders whose owner is gone. */
-import { runCacheShell } from "../../openshift/host/run-cache.ts";
-import { quote, sh } from "../../text/quote.ts";
+import { quote, sh } from "../../formats/text/quote.ts";
 import type { LockHolder } from "./owner.ts";
+import { runCacheShell } from "./run-cache.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 

@@ -1,5 +1,5 @@
 /** The lock on a master as it was found: free, or held by whom, through which processes, over which connection. */
-import { escapeControls } from "../../text/quote.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
   type JudgingMachine,

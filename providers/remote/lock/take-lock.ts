@@ -3,9 +3,9 @@
  * host frees the lock when the channel closes, or 60 s after the last byte from us; and we change nothing unless every
  * host has just answered.
  */
-import { ownCommand } from "../../text/own-command.ts";
-import { escapeControls } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { ownCommand } from "../../formats/text/own-command.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import type { HeldCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
 import { portAnswers } from "../machine/engine.ts";

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, w
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
 import type * as esbuild from "esbuild";
-import { codeFolder, isCheckout } from "../../text/own-command.ts";
+import { codeFolder, isCheckout } from "../../formats/text/own-command.ts";
 
 /**
  * A module of this program. Where no bundle can be made or kept, its sources, through a `.mjs` of the same name if any.
@@ -64,7 +64,7 @@ function bundleOf(entry: string, root: string): Uint8Array {
     format: "cjs",
     // the engine's SDK keeps its state in its modules, and ssh2 has a compiled part
     external: ["@pulumi/*", "@grpc/*", "ssh2"],
-    define: { "import.meta.filename": JSON.stringify(join(root, "providers/text/own-command.ts")) },
+    define: { "import.meta.filename": JSON.stringify(join(root, "providers/formats/text/own-command.ts")) },
     logLevel: "silent",
     write: false,
   }).outputFiles;

@@ -3,8 +3,8 @@ import { accessSync, constants, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { getVersion } from "@pulumi/command/utilities.js";
-import type { Settings } from "../../settings.ts";
-import { ownCommand } from "../../text/own-command.ts";
+import type { Settings } from "../../formats/settings.ts";
+import { ownCommand } from "../../formats/text/own-command.ts";
 
 type EngineEnvironment = Readonly<Record<string, string | undefined>>;
 

@@ -1,5 +1,5 @@
 /** Several pieces of work at the same time, but not too many. */
-import { messageOf } from "../../text/refusal.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
 
 /**
  * Does each piece of work, at most `atOnce` at a time; the next begins as soon as one has ended. After a failure none

@@ -4,7 +4,7 @@
  */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
-import { filterKeys } from "../../collections.ts";
+import { filterKeys } from "../../formats/collections.ts";
 import { commandSent, faultsWithoutLink, withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
 import {

@@ -1,7 +1,7 @@
 /** This process and this machine, as the owner of a lock and as the judge of one. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
-import { sha256Hex } from "../../text/sha256.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
 import { errorCode } from "../host/errors.ts";
 import type { JudgingMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
 import { engineAddress } from "./engine.ts";

@@ -1,5 +1,5 @@
 /** Detects an altered record: each line seals the one before it, and the hosts' journals hold copies. */
-import { escapeControls } from "../../text/quote.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { type RecordEntry, type RunBegins, beginningAndEnd, journalLineOf, sealOf } from "./entries.ts";
 import { type EntryLine, parseRecordLines } from "./read.ts";
 

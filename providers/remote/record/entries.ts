@@ -1,7 +1,7 @@
 /** The lines of a run's record, as they are written to the transcript here and to the hosts' journals. */
-import { maskLine } from "../../text/mask.ts";
-import { firstOfList, withoutQuotedOutput } from "../../text/quote.ts";
-import { sha256Hex } from "../../text/sha256.ts";
+import { maskLine } from "../../formats/text/mask.ts";
+import { firstOfList, withoutQuotedOutput } from "../../formats/text/quote.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
 
 /** How a step came out; a host that is left behind is done by the next run. */
 export type StepResult = "done" | "failed" | "left behind";

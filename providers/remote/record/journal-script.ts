@@ -1,5 +1,5 @@
 /** The shell that writes lines into a host's journal, in front of a script that is sent anyway. */
-import { sh } from "../../text/quote.ts";
+import { sh } from "../../formats/text/quote.ts";
 
 /** Syslog's word for who wrote it: `journalctl -t openshift-masters`. */
 const journalTag = "openshift-masters";

@@ -1,6 +1,6 @@
 /** Lines for a host's journal. They go with the next command that is sent there, and cost none of their own. */
 import { randomBytes } from "node:crypto";
-import { escapeControls } from "../../text/quote.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { journalFlaw, journalScript } from "./journal-script.ts";
 
 /** Random, so that no host can know it beforehand. */

@@ -1,6 +1,6 @@
 /** Ties each command to its step, also when several steps run at the same time. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { Refusal } from "../../text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { redact, RemoteError } from "../host/errors.ts";
 import { maskedCommand, type CommandEnds } from "./entries.ts";
 import type { Journal } from "./journal.ts";

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
-import { programRoot } from "../../text/own-command.ts";
+import { programRoot } from "../../formats/text/own-command.ts";
 import type { RunBegins } from "./entries.ts";
 
 export type RunOrigin = Pick<RunBegins, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan">;

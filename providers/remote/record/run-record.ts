@@ -3,8 +3,8 @@
  * changes something has one. When a line cannot be written, that is reported at once; the step in hand goes on, and no
  * other is begun.
  */
-import { escapeControls } from "../../text/quote.ts";
-import { Refusal, messageOf } from "../../text/refusal.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { type RunResult, type StepBegins, type StepResult, beginningAndEnd, maskedReason } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { type OpenStep, type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";

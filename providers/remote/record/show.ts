@@ -1,5 +1,5 @@
 /** The record for a terminal, bounded and escaped: a table of runs, or one run with its steps and commands. */
-import { escapeControls, firstOfList } from "../../text/quote.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
 import type { CommandBegins, CommandEnds } from "./entries.ts";
 import { type RecordedRun, type RunSummary, runEndInWords } from "./read.ts";
 

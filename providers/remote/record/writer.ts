@@ -1,5 +1,5 @@
 /** Writes the lines of one run. A line that fails is reported at once, and `require` then stops further steps. */
-import { messageOf } from "../../text/refusal.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
 import { type RecordEntry, type EntryContent, journalLineOf, recordLineOf, sealOf } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { Transcript, transcriptIn } from "./transcript.ts";

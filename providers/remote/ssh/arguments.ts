@@ -1,6 +1,6 @@
 /** Reads command lines of OpenSSH's `ssh`, as they stand in Ansible's variables and in a `ProxyCommand`. */
 import { parseArgs } from "node:util";
-import { splitHostLine } from "../../openshift/inventory/ini/words.ts";
+import { splitHostLine } from "../../formats/inventory/ini/tokens.ts";
 import type { Bastion } from "./settings.ts";
 
 export interface SshArguments {

@@ -4,9 +4,9 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
-import { groupBy } from "../../collections.ts";
-import { escapeControls, lastLines } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
 import { administratorsEnvironment } from "../machine/local-host.ts";
 

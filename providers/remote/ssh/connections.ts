@@ -3,7 +3,7 @@
  * lost. Host keys are always verified, the agent is never forwarded, every command has a deadline on both sides.
  */
 import type { Duplex } from "node:stream";
-import { messageOf } from "../../text/refusal.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
 import { commandSent } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { runConcurrently, takingTurns } from "../machine/concurrently.ts";

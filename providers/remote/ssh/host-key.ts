@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { ServerHostKeyAlgorithm } from "ssh2";
-import { escapeControls } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 import { findKnownKeys, keyType, type HostKeyVerdict, type KnownKeys } from "./known-hosts.ts";

@@ -3,7 +3,7 @@
  * are never taken for host keys: that would trust the authority's own key as if it were the host's.
  */
 import { createHmac } from "node:crypto";
-import { withRecentResults } from "../../collections.ts";
+import { withRecentResults } from "../../formats/collections.ts";
 
 /** One usable line. */
 interface KnownHostsLine {

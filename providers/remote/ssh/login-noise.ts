@@ -2,7 +2,7 @@
  * Detects a login shell that prints something, which would become part of every answer. The first command on a
  * connection begins by printing a mark, and whatever precedes that mark is noise.
  */
-import { escapeControls } from "../../text/quote.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { sshCommandLine } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";

@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { access, readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
-import { firstOfList } from "../../text/quote.ts";
-import { Refusal, messageOf } from "../../text/refusal.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 

@@ -1,7 +1,7 @@
 /** Runs a `ProxyCommand` of ssh's configuration. The host's key is verified through it, as on any other connection. */
 import { spawn } from "node:child_process";
 import { Duplex } from "node:stream";
-import { escapeControls, lastLines } from "../../text/quote.ts";
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { administratorsEnvironment, signalGroup } from "../machine/local-host.ts";
 
 /** The command's input and output; it is ended with them. Its text is in no error: it may hold a password. */

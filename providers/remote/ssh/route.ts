@@ -4,8 +4,8 @@
  */
 import { homedir, hostname } from "node:os";
 import { dirname, resolve } from "node:path";
-import { escapeControls, quote } from "../../text/quote.ts";
-import { Refusal } from "../../text/refusal.ts";
+import { escapeControls, quote } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
 import { bastionOfProxyCommand, readJumpHost } from "./arguments.ts";
 import { ClientConfig, type ClientOptions, ignoredOptions, isAnyFollowed } from "./client-config.ts";

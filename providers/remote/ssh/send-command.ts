@@ -1,6 +1,6 @@
 /** Sends a command over the host's connection, and turns what goes wrong into a RemoteError. */
 import { performance } from "node:perf_hooks";
-import { messageOf } from "../../text/refusal.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
 import type { FaultKind } from "../fault-injection/faults.ts";
 import { type RemoteFailure, RemoteError } from "../host/errors.ts";
 import { type Moment, currentMoment, waitSeconds } from "../machine/clock.ts";

@@ -1,4 +1,4 @@
-import type { LogInSettings } from "../../settings.ts";
+import type { LogInSettings } from "../../formats/settings.ts";
 
 /** How the hosts are reached; `~` in paths is the home of whoever runs pulumi. */
 export interface SshSettings {

@@ -17,8 +17,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it, mock } from "node:test";
-import { etcdConfigContent } from "../../../providers/archive/archive-script.ts";
-import { takeArchive } from "../../../providers/master-backup/apply.ts";
+import { takeArchive } from "../../../providers/backup/apply-archive.ts";
+import { etcdConfigContent } from "../../../providers/cluster/archive/script.ts";
 import { armFaults, runWithFaults } from "../../../providers/remote/fault-injection/inject.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";

@@ -17,11 +17,11 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
+import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { type Replacement, encodeLike, readFile, replaceFile } from "../../../providers/remote/host/files.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
-import { sh } from "../../../providers/text/quote.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 import { shortDeadline, waitForFile, waitUntil } from "../until.ts";
 

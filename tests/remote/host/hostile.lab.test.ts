@@ -5,15 +5,15 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, writeFileS
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import fc from "fast-check";
-import { takeArchive } from "../../../providers/master-backup/apply.ts";
-import { largestFile, scriptInParts } from "../../../providers/openshift/host/framed-answers.ts";
-import { masterFacts } from "../../../providers/openshift/master/facts.ts";
-import { masterProbe } from "../../../providers/openshift/master/probe.ts";
+import { takeArchive } from "../../../providers/backup/apply-archive.ts";
+import { largestFile, scriptInParts } from "../../../providers/cluster/host/framed-output.ts";
+import { masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { masterProbe } from "../../../providers/cluster/master/probe.ts";
+import { sh } from "../../../providers/formats/text/quote.ts";
 import { type RemoteHost, askHost } from "../../../providers/remote/host/host.ts";
 import { lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { printMarkShell } from "../../../providers/remote/ssh/login-noise.ts";
-import { sh } from "../../../providers/text/quote.ts";
 import { type Sshd, startMaster, startSshd } from "../sshd.ts";
 
 let sshd: Sshd;

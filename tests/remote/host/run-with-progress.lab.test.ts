@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { runWithProgress } from "../../../providers/remote/host/run-with-progress.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
-import { sh } from "../../../providers/text/quote.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 import { shortDeadline } from "../until.ts";
 

@@ -3,10 +3,10 @@
  * line; each answer is a line of JSON. Arguments: the engine's address or `-`, and an Order as JSON.
  */
 import { createInterface } from "node:readline";
+import { messageOf } from "../../../providers/formats/text/refusal.ts";
 import { type Lock, type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
-import { messageOf } from "../../../providers/text/refusal.ts";
 
 export interface LockRunOptions {
   readonly run: string;

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { resourceChain } from "../../../providers/chain.ts";
+import { codeFolder } from "../../../providers/formats/text/own-command.ts";
 import { loadBundled } from "../../../providers/remote/machine/bundled.ts";
-import { codeFolder } from "../../../providers/text/own-command.ts";
+import { resourceChain } from "../../../providers/resources/chain.ts";
 
 describe("a small checkout", () => {
   let root = "";
@@ -101,6 +101,6 @@ console.log(typeof require("./components/control-plane.mjs").ControlPlane);`;
           return (text.match(/(?<!")import\.meta(?:\.\w+)?/g) ?? []).map((use) => `${folder}/${name}: ${use}`);
         }),
     );
-    assert.deepEqual([...new Set(uses)], ["providers/text/own-command.ts: import.meta.filename"]);
+    assert.deepEqual([...new Set(uses)], ["providers/formats/text/own-command.ts: import.meta.filename"]);
   });
 });

@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, it, mock } from "node:test";
-import { secondsSpentIn } from "../../../tools/seconds-spent.ts";
 import { type Timing, timingsVariable, withTiming } from "../../../providers/remote/machine/timings.ts";
+import { secondsSpentIn } from "../../../tools/seconds-spent.ts";
 
 let [folder, file] = ["", ""];
 beforeEach(() => {

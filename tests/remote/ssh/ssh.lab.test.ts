@@ -13,17 +13,17 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, after, before, describe, test } from "node:test";
-import { probeMachine } from "../../../providers/follow-up/look-machine.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { deafPort } from "../../../lab/ports.ts";
+import { probeMachine } from "../../../providers/cluster/host/collect-machine.ts";
+import type { LogInSettings } from "../../../providers/formats/settings.ts";
+import { sh } from "../../../providers/formats/text/quote.ts";
+import { atScriptEnd } from "../../../providers/formats/text/signals.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
-import type { LogInSettings } from "../../../providers/settings.ts";
-import { sh } from "../../../providers/text/quote.ts";
-import { atScriptEnd } from "../../../providers/text/signals.ts";
 import { type Sshd, keygen, startSshd, testUser } from "../sshd.ts";
 import { shortDeadline, waitUntil } from "../until.ts";
 

@@ -1,0 +1,48 @@
+/** Writes the ends of operations on the masters. */
+import { mostFinishedLines } from "../cluster/master/probe.ts";
+import { masterPaths } from "../cluster/paths.ts";
+import { endLines } from "../engine/ledger/ends.ts";
+import type { StepContext } from "../engine/lifecycle/session.ts";
+import { hostOfChange } from "../engine/lifecycle/step-context.ts";
+import { stayingMasters } from "../engine/model/change-hosts.ts";
+import { afterReturn } from "../engine/model/returns.ts";
+import type { Step } from "../engine/model/step.ts";
+import { sh } from "../formats/text/quote.ts";
+import { messageOf } from "../formats/text/refusal.ts";
+
+/** Adds the lines, keeps the newest, and replaces the file as a whole. */
+export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
+  sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
+{ [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${mostFinishedLines} >"$f.new"
+for line in ${lines}; do grep -qxF -e "$line" "$f.new"; done
+mv -f "$f.new" "$f"`;
+
+/** Puts lines into the file on one master. */
+type WriteLines = (host: string, lines: readonly string[]) => Promise<unknown>;
+
+export const writeLinesOn =
+  (context: StepContext): WriteLines =>
+  async (host, lines) =>
+    hostOfChange(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
+
+/** One master is enough, since the next run reads them all. @throws Error if none has the lines */
+export async function recordOnMasters(
+  { change, say }: StepContext,
+  lines: readonly string[],
+  write: WriteLines,
+): Promise<void> {
+  const masters = stayingMasters(afterReturn(change));
+  const results = await Promise.allSettled(masters.map((host) => write(host, lines)));
+  const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
+  if (errors.length === masters.length)
+    throw new Error(`could not write ${masterPaths.finished} on any master: ${errors.join("; ")}`);
+  for (const error of errors) say(`the other masters have the record: ${error}`);
+}
+
+export function recordEndOn(context: StepContext, { ids }: Step<"record-end">, write: WriteLines): Promise<void> {
+  const { decision, hasLeftBehind } = context.session.learnt;
+  return recordOnMasters(context, endLines(ids, hasLeftBehind || decision?.hasSilentHosts === true), write);
+}
+
+export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>
+  recordEndOn(context, step, writeLinesOn(context));

@@ -1,0 +1,279 @@
+/**
+ * Who holds OpenShift's CA serial and etcd's CA, and who gets them when hosts leave.
+ * - the highest serial holds; on a tie, the first host of the inventory's group, and a live host before an archive
+ * - etcd's CA goes to the group's first staying host; OpenShift's serial to every staying master, as the vendor asks
+ */
+import type { ArchivedAuthority, AuthorityName } from "../cluster/archive/archived-ca.ts";
+import { type HostAddresses, isReachable } from "../cluster/host/facts.ts";
+import type { AuthorityFacts, MasterFacts } from "../cluster/master/facts.ts";
+import { onlyLeavingAs, withLeaving } from "../engine/model/change-edits.ts";
+import {
+  allWithRole,
+  isLeaving,
+  leavingHostNames,
+  membersDown,
+  stayingAs,
+  stayingMasters,
+} from "../engine/model/change-hosts.ts";
+import { identityOf } from "../engine/model/identity.ts";
+import { nobodyLeaves } from "../engine/model/planner.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { hostsInGroupOrder } from "../formats/inventory/files.ts";
+import type { Role } from "../formats/roles.ts";
+import { unlessRefused } from "../formats/text/refusal.ts";
+import { sha256Hex } from "../formats/text/sha256.ts";
+
+export const authorityDetails: Readonly<
+  Record<AuthorityName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
+> = {
+  openshift: {
+    what: "OpenShift's CA (ca.serial.txt)",
+    role: "master",
+    serial: /\/ca\.serial\.txt$/,
+    group: "masters",
+    trust: "/etc/origin/master/ca.crt",
+    copied: "ca.serial.txt",
+  },
+  etcd: {
+    what: "etcd's CA (/etc/etcd/ca)",
+    role: "etcd",
+    serial: /\/etcd\/ca\/serial$/,
+    group: "etcd",
+    trust: "/etc/etcd/ca.crt",
+    copied: "/etc/etcd/ca and /etc/etcd/generated_certs",
+  },
+};
+
+/** One copy of an authority, on a host or in an archive of that host. */
+export interface Holding extends AuthorityFacts {
+  readonly host: string;
+  readonly archive?: ArchivedAuthority;
+  /** A serial that begins anew, since the one of the dead host is lost. */
+  readonly made?: true;
+}
+
+export interface HandOver {
+  readonly source: Holding;
+  readonly target: string;
+  /** What the target has of it now. */
+  readonly replaces: Holding | undefined;
+}
+
+/** The state of one authority, as a change finds it. */
+export interface Custody {
+  readonly name: AuthorityName;
+  /** Declared hosts, as the inventory lists them in the group; then the others. */
+  readonly order: readonly string[];
+  /** On hosts that could be asked. */
+  readonly held: readonly Holding[];
+  /** Who holds it now, an archive of a host that is gone included. */
+  readonly holder: Holding | undefined;
+  readonly handOvers: readonly HandOver[];
+  /** The remaining host that takes it over from a leaving one, even if that is done already. */
+  readonly newHolder: string | undefined;
+}
+
+/** Hosts that stay and may hold it: etcd's is on a host of etcd. */
+export const keepersOf = (change: Change, name: AuthorityName): HostAddresses =>
+  stayingAs(change, authorityDetails[name].role);
+
+/** A serial's number; undefined when it is no hexadecimal one. */
+export const serialNumberOf = ({ serial }: AuthorityFacts): bigint | undefined =>
+  /^[0-9a-f]{1,128}$/i.test(serial) ? BigInt(`0x${serial}`) : undefined;
+const serialOrLowest = (holding: AuthorityFacts): bigint => serialNumberOf(holding) ?? -1n;
+
+export const hasSameCertificate = (a: readonly string[], b: readonly string[]): boolean =>
+  a.some((hash) => b.includes(hash));
+/** A serial without its certificate or key is no authority. */
+export const hasCertificateAndKey = ({ certificate, key }: AuthorityFacts): boolean => key && certificate.length > 0;
+/** Its content has a hash, by which a copy can be verified. */
+export const isDigest = ({ digest }: AuthorityFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
+const isUsableHolding = (holding: Holding): boolean =>
+  hasCertificateAndKey(holding) && serialNumberOf(holding) !== undefined;
+const isAsNewAs = (holding: Holding, other: Holding): boolean =>
+  hasSameCertificate(holding.certificate, other.certificate) && serialOrLowest(holding) >= serialOrLowest(other);
+
+/** The change as far as it bears on an authority: a host that only leaves etcd keeps what it has of OpenShift's. */
+export const changeForAuthority = (change: Change, name: AuthorityName): Change =>
+  onlyLeavingAs(change, authorityDetails[name].role);
+
+export function custodyOf(world: World, whole: Change, name: AuthorityName): Custody {
+  const change = changeForAuthority(whole, name);
+  const keepers = keepersOf(change, name);
+  const order = authorityOrder(world, change, name);
+  const held = order.flatMap((host) => holdingsOn(world, host, name));
+  const kept = held.filter(({ host }) => host in keepers);
+  const good = held.filter(isUsableHolding);
+  const archived = leavingHostNames(change).flatMap((host) => archivedHoldings(world, change, host, name));
+  // an archive with a different authority than the staying hosts have is outdated
+  const useful = archived.filter(
+    (holding) =>
+      !kept.some(isUsableHolding) ||
+      kept.some((other) => isUsableHolding(other) && hasSameCertificate(holding.certificate, other.certificate)),
+  );
+  const newest = newestOf([...good, ...useful.filter(isUsableHolding)]);
+  const isLost = useful.length === 0 && deadHolderOf(world, change) !== undefined;
+  const made = isLost && held.length === 0 && name === "openshift" ? newSerial(world, change) : [];
+  const holder = newest ?? made[0];
+  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...useful, ...made].filter(isUsableHolding);
+  const handOvers = holder === undefined ? [] : neededHandOvers(change, name, { order, held, leaving, holder, isLost });
+  const changesHands =
+    holder !== undefined &&
+    (isLost || isLeaving(order[0] ?? "", change) || leaving.some((holding) => isAsNewAs(holding, holder)));
+  return {
+    name,
+    order,
+    held,
+    holder,
+    handOvers,
+    newHolder: changesHands ? order.find((host) => host in keepers) : undefined,
+  };
+}
+export const authorityLost = "authority-lost";
+
+/** The dead host that took it along, where that is acknowledged. */
+const deadHolderOf = (world: World, change: Change): string | undefined =>
+  change.settings.acknowledge.includes(authorityLost)
+    ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
+    : undefined;
+
+/**
+ * Every master has the key of OpenShift's CA; only the serial is lost with the first. Serials count up from 1, so ten
+ * digits exceed all that were issued, and today's date in the new one exceeds any that was made like this before.
+ */
+function newSerial(world: World, change: Change): Holding[] {
+  const facts = stayingMasters(change)
+    .map((host) => world.hosts[host])
+    .find(isReachable<MasterFacts>);
+  const dead = deadHolderOf(world, change);
+  if (facts === undefined || dead === undefined) return [];
+  const day = Math.floor(facts.identity.time / 86_400);
+  const serial = (day * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
+  const digest = sha256Hex(`${serial}\n`);
+  const path = "/etc/origin/master/ca.serial.txt";
+  return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
+}
+
+/** The sort is stable: on a tie the inventory's order decides, and archives come last. */
+const newestOf = (some: readonly Holding[]): Holding | undefined =>
+  some.toSorted((a, b) =>
+    serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
+  )[0];
+
+const holdingsOn = (world: World, host: string, name: AuthorityName): Holding[] => {
+  const facts = world.hosts[host];
+  if (!isReachable(facts)) return [];
+  return facts.authority
+    .filter((holding) => authorityDetails[name].serial.test(holding.path))
+    .map((holding) => ({ ...holding, host }));
+};
+
+/** It is not encrypted, or there is a key. */
+export const isReadableArchive = ({ stored }: ArchivedAuthority, change: Change): boolean =>
+  stored === undefined || change.settings.backup.identity !== undefined;
+
+/** For an unreachable host: the authority in its newest archive that has it and can be opened. */
+function archivedHoldings(world: World, change: Change, host: string, name: AuthorityName): Holding[] {
+  if (isReachable(world.hosts[host])) return [];
+  const usable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
+  for (const archive of usable) {
+    const places = archive.places.filter(
+      (holding) => authorityDetails[name].serial.test(holding.path) && hasCertificateAndKey(holding),
+    );
+    if (places.length > 0) return places.map((place) => ({ ...place, host, archive }));
+  }
+  return [];
+}
+
+/** The declared hosts as the inventory lists them; when it cannot say, as they are declared. */
+function authorityOrder(world: World, change: Change, name: AuthorityName): string[] {
+  const { role, group } = authorityDetails[name];
+  const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
+  const listed = listedHosts(world, group, hosts, change);
+  return [...listed, ...hosts.filter((host) => !listed.includes(host))];
+}
+function listedHosts({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
+  if (!isReachable(inventory)) return [];
+  const identities = hosts.map((host) => identityOf(host, change));
+  return unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
+}
+
+interface HoldingsFound {
+  readonly order: readonly string[];
+  readonly held: readonly Holding[];
+  /** The copies on leaving hosts and in their archives. */
+  readonly leaving: readonly Holding[];
+  readonly holder: Holding;
+  /** The old serial is lost. A killed run may have begun a new one, which the other masters get too. */
+  readonly isLost: boolean;
+}
+
+function neededHandOvers(
+  change: Change,
+  name: AuthorityName,
+  { order, held, leaving, holder, isLost }: HoldingsFound,
+): HandOver[] {
+  const keepers = keepersOf(change, name);
+  const staying = order.filter((host) => host in keepers);
+  const first = staying[0];
+  if (first === undefined || nobodyLeaves(change)) return [];
+  const newest = (host: string) =>
+    newestOf(held.filter((holding) => holding.host === host && isUsableHolding(holding)));
+  const isAsNew = (holding: Holding | undefined) => holding !== undefined && isAsNewAs(holding, holder);
+  const has = (host: string) => isAsNew(newest(host));
+  const to = (target: string): HandOver => ({ source: holder, target, replaces: newest(target) });
+  const wasFirst = isLeaving(order[0] ?? "", change);
+  if (name === "openshift") {
+    // what a killed run has copied must not hide from the next one that a leaving host held it
+    const due = isLost || leaving.some(isAsNew) || (wasFirst && !has(first));
+    return due ? staying.filter((host) => !has(host)).map(to) : [];
+  }
+  const isEqual = holder.host in keepers || !isDigest(holder) || newest(first)?.digest === holder.digest;
+  return (isLeaving(holder.host, change) || wasFirst) && !(has(first) && isEqual) ? [to(first)] : [];
+}
+
+/** Who holds it among the masters that stay; empty when nobody does. */
+export function keeperOf(world: World, change: Change, name: AuthorityName): string {
+  const { holder } = custodyOf(world, withLeaving(change, {}), name);
+  return holder?.host ?? "";
+}
+
+/** The staying host that holds the authority after the change; undefined if that is not known. */
+export function keeperAfter(world: World, change: Change, name: AuthorityName): string | undefined {
+  const staying = keepersOf(change, name);
+  if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
+  const { order, handOvers } = custodyOf(world, change, name);
+  if (handOvers.length > 0) return order.find((host) => host in staying);
+  // a host that is down may have a newer copy
+  if (name === "etcd" && membersDown(change).length > 0) return undefined;
+  return keeperOf(world, change, name) || undefined;
+}
+
+/** `master-0:/etc/etcd/ca/serial (ca.crt 0123456789ab)`; of an archive its path on this machine. */
+export const holdingInWords = ({ host, path, archive, certificate }: Holding): string =>
+  `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
+
+/** Different authorities under one name; one sentence, with what was found where. */
+export function doubledAuthorities({ name, held }: Custody): string[] {
+  const whole = held.filter(hasCertificateAndKey);
+  const others = whole.filter((holding) => !hasSameCertificate(holding.certificate, whole[0]?.certificate ?? []));
+  return others.length === 0
+    ? []
+    : [`${authorityDetails[name].what} is not one but several: ${whole.map(holdingInWords).join("; ")}`];
+}
+
+/** Drift that no update mends: the recorded holder has lost the authority, or there are several. */
+export function authorityNotes(world: World, change: Change, recorded: unknown): string[] {
+  const before = (recorded ?? {}) as Readonly<Partial<Record<AuthorityName, string>>>;
+  return (["openshift", "etcd"] as const).flatMap((name) => {
+    const custody = custodyOf(world, withLeaving(change, {}), name);
+    const host = before[name] ?? "";
+    const isAsked = host in keepersOf(change, name) && isReachable(world.hosts[host]);
+    const isLost = isAsked && !custody.held.some((holding) => holding.host === host && hasCertificateAndKey(holding));
+    const now = custody.holder === undefined ? "no declared master has it" : `it is on ${custody.holder.host} now`;
+    return [
+      ...(isLost ? [`${host} held ${authorityDetails[name].what} and has it no more: ${now}`] : []),
+      ...doubledAuthorities(custody),
+    ];
+  });
+}

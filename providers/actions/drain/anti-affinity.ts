@@ -1,0 +1,70 @@
+/** Where a pod's anti-affinity forbids it to run. Indexed, since one namespace may have tens of thousands of pods. */
+import type { RoomNode, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import { meetsRequirement } from "../../cluster/api/disruption-budgets.ts";
+import { sumOf } from "../../formats/collections.ts";
+
+interface PlacedPod {
+  readonly pod: RoomPod;
+  readonly node: RoomNode;
+}
+
+/** What is known of one anti-affinity term. */
+interface TermState {
+  /** Lists that hold every pod that can match, and how far each has been read. They only grow. */
+  readonly candidates: readonly { readonly pods: readonly PlacedPod[]; read: number }[];
+  readonly taken: Set<string>;
+}
+
+export class PlacedPods {
+  /** The label keys that some term selects by value. */
+  readonly #indexed: ReadonlySet<string>;
+  /** By namespace, and by namespace and label. */
+  readonly #lists = new Map<string, PlacedPod[]>();
+  readonly #terms = new Map<string, TermState>();
+
+  /** @param moving the pods whose terms will be queried */
+  constructor(moving: readonly RoomPod[]) {
+    const rules = moving.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
+    this.#indexed = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
+  }
+
+  add(pod: RoomPod, node: RoomNode): void {
+    const placed = { pod, node };
+    this.#list(pod.namespace).push(placed);
+    for (const [key, value] of pod.labels)
+      if (this.#indexed.has(key)) this.#list(pod.namespace, key, value).push(placed);
+  }
+
+  /** The values of the term's topology label on the Nodes that run a matching pod. */
+  takenDomains(namespace: string, term: RoomPod["apart"][number]): ReadonlySet<string> {
+    const name = JSON.stringify([namespace, term]);
+    const state = this.#terms.get(name) ?? { candidates: this.#candidates(namespace, term), taken: new Set<string>() };
+    this.#terms.set(name, state);
+    for (const list of state.candidates) {
+      for (const { pod, node } of list.pods.slice(list.read)) {
+        const domain = node.labels.get(term.by);
+        if (domain !== undefined && term.from.every((rule) => meetsRequirement(rule, pod.labels)))
+          state.taken.add(domain);
+      }
+      list.read = list.pods.length;
+    }
+    return state.taken;
+  }
+
+  /** The pods of the term's most selective rule, or else the whole namespace. */
+  #candidates(namespace: string, { from }: RoomPod["apart"][number]): TermState["candidates"] {
+    const size = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
+    const [lists = [this.#list(namespace)]] = from
+      .filter(({ operator }) => operator === "In")
+      .map(({ key, values }) => values.map((value) => this.#list(namespace, key, value)))
+      .sort((a, b) => size(a) - size(b));
+    return lists.map((pods) => ({ pods, read: 0 }));
+  }
+
+  #list(...path: readonly string[]): PlacedPod[] {
+    const name = path.join("\0");
+    const list = this.#lists.get(name) ?? [];
+    this.#lists.set(name, list);
+    return list;
+  }
+}

@@ -1,0 +1,162 @@
+/** Which pods are one application, and what a drain has to wait for so that no application loses two hosts at once. */
+import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import { type Budget, selectsPod } from "../../cluster/api/disruption-budgets.ts";
+import type { PodFacts } from "../../cluster/api/facts.ts";
+import { ifKnown, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { leavesAs } from "../../engine/model/change-hosts.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { rehearseRoom } from "./capacity.ts";
+import { controllerKey, isEvictable, mustMove, namespacedName, staysOnNode } from "./dry-run.ts";
+
+type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
+
+/** The pods of one controller, and how many of them are to be ready. */
+export interface ReadyPods extends ControlledPod {
+  readonly ready: number;
+}
+
+export const controllerInWords = ({ namespace, controller }: ControlledPod): string =>
+  namespacedName({ namespace, name: controller });
+
+/** One of several pods that stand in for each other. */
+export const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
+  pod.owner !== "" && pod.owner !== "Job" && !staysOnNode(pod);
+
+/** Gives the same text for all pods of an application. */
+type ApplicationOf = (pod: ControlledPod) => string;
+
+/** Preflight and the drain's plan need the same result several times, and it takes an index of all pods. */
+const lastApplications = new WeakMap<
+  RoomFacts,
+  { readonly pdbs: readonly Budget[] | undefined; readonly applicationOf: ApplicationOf }
+>();
+
+/**
+ * Pods are one application if they share a controller, a DeploymentConfig, a PDB or a Service, directly or through
+ * other pods.
+ */
+export function findApplications({ room, budgets }: World): ApplicationOf {
+  const [facts, pdbs] = [ifKnown(room), ifKnown(budgets)?.budgets];
+  if (facts === undefined) return controllerKey;
+  const known = lastApplications.get(facts);
+  if (known !== undefined && known.pdbs === pdbs) return known.applicationOf;
+  const applicationOf = groupApplications(facts, pdbs ?? []);
+  lastApplications.set(facts, { pdbs, applicationOf });
+  return applicationOf;
+}
+
+function groupApplications(facts: RoomFacts, pdbs: readonly Budget[]): ApplicationOf {
+  const replicas = facts.pods.filter(isReplica);
+  const services = facts.services
+    .filter(({ selector }) => selector.size > 0)
+    .map(({ namespace, selector }) => ({ namespace, selector: { labels: selector, requirements: [] } }));
+  const deployed = replicas.filter(({ config }) => config !== "");
+  const groups = [
+    ...groupBy(deployed, ({ namespace, config }) => `${namespace}/${config}`).values(),
+    ...[...services, ...pdbs].map(podSelector(replicas)),
+  ];
+  // union-find over the controllers
+  const parents = new Map<string, string>();
+  const rootOf = (key: string): string => {
+    const path = [key];
+    for (let up = parents.get(key); up !== undefined; up = parents.get(up)) path.push(up);
+    const root = path.pop() ?? key;
+    for (const below of path) parents.set(below, root);
+    return root;
+  };
+  for (const pods of groups) {
+    const [root = "", ...others] = new Set(pods.map((pod) => rootOf(controllerKey(pod))));
+    for (const other of others) parents.set(other, root);
+  }
+  return (pod) => rootOf(controllerKey(pod));
+}
+
+/** Indexed by label, since one namespace may have thousands of Services and of pods. */
+function podSelector(pods: readonly RoomPod[]): (by: Pick<Budget, "namespace" | "selector">) => RoomPod[] {
+  const entries = pods.flatMap((pod) =>
+    [[], ...pod.labels].map((label) => ({ pod, key: [pod.namespace, ...label].join("\0") })),
+  );
+  const index = groupBy(entries, ({ key }) => key);
+  return (by) => {
+    const [fewest = []] = [[], ...(by.selector?.labels ?? [])]
+      .map((label) => index.get([by.namespace, ...label].join("\0")) ?? [])
+      .sort((a, b) => a.length - b.length);
+    return fewest.map(({ pod }) => pod).filter((pod) => selectsPod(by, pod, pod.labels));
+  };
+}
+
+/** The controllers whose template has this host's Node as `nodeName`. An evicted pod of theirs comes straight back. */
+export function pinnedControllers(name: string, { cluster, room }: World): string[] {
+  const pinned = new Set((ifKnown(room)?.pods ?? []).filter((pod) => pod.pinned).map(controllerKey));
+  return [...new Set((ifReachable(cluster)?.pods[name] ?? []).map(controllerKey))].filter((key) => pinned.has(key));
+}
+
+/** The pods that must be gone from a host before it counts as drained. */
+export function podsToMove(name: string, world: World): PodFacts[] {
+  const pinned = pinnedControllers(name, world);
+  const pods = ifReachable(world.cluster)?.pods[name] ?? [];
+  return pods.filter((pod) => mustMove(pod, pinned));
+}
+
+/**
+ * For each host, the controllers of its applications whose pods an earlier drain has evicted.
+ * @param hosts in the order in which they are drained
+ */
+export function planAwaitedPods(hosts: readonly string[], world: World, change: Change): Map<string, ReadyPods[]> {
+  const facts = ifKnown(world.room);
+  if (facts === undefined) return new Map();
+  const applicationOf = findApplications(world);
+  const unplaced = new Set(rehearseRoom(facts, change).unplaced.map(({ pod }) => pod));
+  const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplaced.has(pod));
+  const starting = new Set(findStartingPods(pods, world, change));
+  const expected = groupBy(
+    pods.filter((pod) => pod.ready || starting.has(pod)),
+    controllerKey,
+  );
+  const evicted = new Map<string, Map<string, ReadyPods>>();
+  const addEvicted = (pod: ControlledPod): void => {
+    const { namespace, owner, controller } = pod;
+    const [application, key] = [applicationOf(pod), controllerKey(pod)];
+    const ready = expected.get(key)?.length ?? 0;
+    const controllers = evicted.get(application) ?? new Map<string, ReadyPods>();
+    if (ready > 0) evicted.set(application, controllers.set(key, { namespace, owner, controller, ready }));
+  };
+  for (const pod of starting) addEvicted(pod);
+  return new Map(
+    hosts.map((name) => {
+      const own = (ifReachable(world.cluster)?.pods[name] ?? []).filter((pod) => isEvictable(pod) && isReplica(pod));
+      const awaited = [...new Set(own.map(applicationOf))].flatMap((key) => [...(evicted.get(key)?.values() ?? [])]);
+      for (const pod of own) addEvicted(pod);
+      return [name, awaited];
+    }),
+  );
+}
+
+/**
+ * Pods that may be replacing those which an interrupted run has evicted. A pod that is still not ready after
+ * `drain.timeout` is no longer waited for: it would block the retirement for ever.
+ */
+function findStartingPods(pods: readonly RoomPod[], { cluster, hosts }: World, change: Change): RoomPod[] {
+  const nodes = ifReachable(cluster)?.nodes ?? [];
+  if (!nodes.some(({ name, unschedulable }) => unschedulable && leavesAs(name, change, "node"))) return [];
+  const now = Math.max(...Object.values(hosts).map((facts) => (isReachable(facts) ? facts.identity.time : 0)));
+  return pods.filter((pod) => !pod.ready && !pod.unplaceable && pod.created > now - change.settings.drain.timeout);
+}
+
+/** For each application that is degraded already, a pod that is not ready and a ready one that the change evicts. */
+export function findDegradedApplications(
+  moving: readonly RoomPod[],
+  world: World,
+): { down: RoomPod; evicted: RoomPod }[] {
+  const applicationOf = findApplications(world);
+  const evicted = groupBy(
+    moving.filter((pod) => pod.ready && isReplica(pod)),
+    applicationOf,
+  );
+  const notReady = (ifKnown(world.room)?.pods ?? []).filter((pod) => isReplica(pod) && !pod.ready && !pod.ending);
+  return [...groupBy(notReady, applicationOf)].flatMap(([application, [down]]) => {
+    const [pod] = evicted.get(application) ?? [];
+    return pod === undefined ? [] : [{ down, evicted: pod }];
+  });
+}

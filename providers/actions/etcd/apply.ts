@@ -1,0 +1,160 @@
+/** etcd's membership: the removal of one member, judged anew, and the proof that those in it are healthy. */
+import { setAsideScript } from "../../cluster/etcd/shell.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
+import { memberOfHost, membersFitting } from "../../engine/model/members.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change } from "../../engine/model/world.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
+import { handOverLeadership, waitForHandover } from "./apply-leadership.ts";
+import { etcdPatience, growingPause, judgeRemovalNow } from "./apply-recheck.ts";
+import {
+  type MemberView,
+  agreedLeader,
+  askMember,
+  askStayingMembers,
+  listMemberIds,
+  runEtcdctl,
+} from "./apply-view.ts";
+
+type RemoveMemberStep = Step<"remove-member">;
+
+/** Answers after which another try may succeed. Only the member list tells whether a change happened. */
+export const passingAnswers =
+  /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
+
+/**
+ * Removes a member by id through a staying one. Each try is judged on fresh facts; a lost answer is read back.
+ * @throws Refusal naming what was seen, when it may not be removed now
+ */
+export async function removeMember(context: StepContext, step: RemoveMemberStep): Promise<void> {
+  const end = Date.now() + etcdPatience * 1000;
+  let rest: string[] = [];
+  let askedToStepAside = false;
+  let waited = false;
+  const refusals = await waitForAnswer(
+    context,
+    `etcd member ${step.member} removed`,
+    etcdPatience,
+    async () => {
+      const before = await listMemberIds(context, step.host);
+      if (before === undefined) return { seen: "no master that stays lists the members" };
+      rest = before.filter((id) => id !== step.member);
+      if (!before.includes(step.member)) return { done: [] };
+      const judged = await judgeRemovalNow(context, step.of);
+      if (judged.refusals.length > 0)
+        return judged.lasting || Date.now() >= end
+          ? { done: judged.refusals }
+          : { seen: refusalTexts(judged.refusals).join("; ") };
+      const member = judged.members.find(({ id }) => id === step.member);
+      if (member?.leader === true && !member.healthy && !waited) {
+        waited = true;
+        await waitForHandover(context, step.member);
+        return { seen: "it led, and did not serve any more" };
+      }
+      // an election since the plan was made may have made it the leader
+      if (member?.leader === true && member.healthy && judged.reachable && !askedToStepAside) {
+        askedToStepAside = true;
+        await handOverLeadership(context, step.of, step.member);
+        return { seen: "it led, and was asked to hand over" };
+      }
+      await permitChange(context);
+      const output = await requestMemberChange(
+        context,
+        step.host,
+        ["remove", step.member],
+        `removing etcd member ${step.member}`,
+      );
+      const after = await listMemberIds(context, step.host);
+      if (after?.includes(step.member) === false) return { done: [] };
+      if (!passingAnswers.test(output))
+        throw new Error(`etcd on ${step.host} did not remove member ${step.member}: ${output}`);
+      return { seen: output };
+    },
+    growingPause,
+  );
+  if (refusals.length > 0)
+    throw Refusal.ofAll(
+      "member-kept",
+      refusals,
+      `refused, etcd member ${step.member} of ${step.of} was not removed; seen just before: `,
+    );
+  await waitUntilSettled(context, rest);
+}
+
+/** @returns etcdctl's output, or "no answer" if that was lost */
+export async function requestMemberChange(
+  context: StepContext,
+  host: string,
+  words: readonly string[],
+  what: string,
+): Promise<string> {
+  try {
+    const output = await runEtcdctl(context, host, ["member", ...words], what);
+    return escapeControls(output.slice(0, 400));
+  } catch (error) {
+    if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
+    context.say(
+      `the answer to the ${words[0] === "add" ? "addition" : "removal"} was lost (${error.message}); reading the list back`,
+    );
+    return "no answer";
+  }
+}
+
+/** Waits until every staying member is healthy, lists exactly `rest` and names one leader: twice, 2 s apart. */
+export async function waitUntilSettled(context: StepContext, rest: readonly string[]): Promise<void> {
+  let good = 0;
+  await waitForAnswer(
+    context,
+    `every surviving etcd member is healthy and lists ${rest.length} members, twice`,
+    etcdPatience,
+    async () => {
+      const views = await askStayingMembers(context);
+      const wrong = views.flatMap((view) => memberComplaints(view, rest, context.change));
+      const leader = agreedLeader(views);
+      if (wrong.length === 0 && (leader === undefined || !rest.includes(leader)))
+        wrong.push(`they do not agree on a leader that stays (${leader ?? "none"})`);
+      good = wrong.length === 0 ? good + 1 : 0;
+      return good >= 2 ? { done: true } : { seen: wrong.join("; ") || "healthy once" };
+    },
+    2,
+  );
+}
+
+function memberComplaints({ host, etcd, seen }: MemberView, rest: readonly string[], change: Change): string[] {
+  if (etcd === undefined) return [`${host}: ${seen}`];
+  const ids = etcd.members.map(({ id }) => id);
+  const same = ids.toSorted().join() === rest.toSorted().join();
+  // an unstarted member is no fault if this change removes it too
+  const goes = new Set(leavingHostNames(change).flatMap((name) => membersFitting(name, change, etcd.members)));
+  return [
+    ...(same ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
+    ...etcd.members
+      .filter((member) => !member.started && !goes.has(member))
+      .map(({ id }) => `${host} lists ${id}, which has not started`),
+    ...(etcd.healthy ? [] : [`${host}: ${etcd.detail}`]),
+  ];
+}
+
+/** Renames the data of a host that is no member any more and runs no etcd. */
+export async function setAsideData(context: StepContext, step: Step<"set-aside-data">): Promise<void> {
+  const { host } = step;
+  const { change } = context;
+  for (const through of Object.keys(stayingAs(change, "etcd"))) {
+    const { etcd, seen } = await askMember(context, through);
+    if (etcd === undefined)
+      throw new Error(`etcd's data on ${host} stays: ${through} cannot say who is a member (${seen})`);
+    const member = memberOfHost(host, change, etcd.members);
+    if (member !== undefined)
+      throw new Refusal("member-kept", `etcd's data on ${host} stays: ${through} still lists its member ${member.id}`);
+  }
+  await permitChange(context);
+  const to = `${masterPaths.etcdData}.removed-${context.session.run}`;
+  const script = setAsideScript({ from: masterPaths.etcdData, to, manifest: `${masterPaths.pods}/etcd.yaml` });
+  await hostOfChange(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
+  context.say(`${host}: etcd's data is ${to} now`);
+}

@@ -1,0 +1,186 @@
+/** Reasons besides the quorum against removing a member: differing data, expiring certificates, silent members. */
+import { type MemberSurvey, compactionsOf, differingData, isSurvey } from "../../cluster/etcd/member-survey.ts";
+import { type ObservedMember, decideRemovals, haveSeveralVersions } from "../../cluster/etcd/quorum.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
+import { type PreflightCheck, refusalsFrom } from "../../engine/model/check-result.ts";
+import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+
+/** A staying host's certificate is refused with fewer than `leastDays` left, and noted with fewer than `fewDays`. */
+const leastDays = 7;
+const fewDays = 30;
+const day = 86_400;
+
+/** Refuses only while a member is still to be removed; expiring certificates are noted in any case. */
+export const etcdHealth: PreflightCheck = (world, change) => {
+  const view = stayingEtcd(world, change);
+  const observed = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  const ending = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
+    endingCertificates(name, world.hosts[name], staysAs(name, change, "etcd")),
+  );
+  const short = ending.filter(({ days }) => days !== undefined && days < leastDays);
+  const long = ending.filter(({ days }) => days === undefined || days >= leastDays).map(({ text }) => text);
+  if (observed?.some(({ name }) => isLeaving(name, change)) !== true)
+    return { notes: [...short.map(({ text }) => text), ...long] };
+  const { survey } = world;
+  const refusals = short.map(certificateRefusal);
+  const notes = [...long, ...notePatchVersions(observed)];
+  if (survey === undefined) return { refusals, passing: [], notes, routine: [] };
+  if (!isSurvey(survey)) {
+    const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
+    return { refusals, passing: [new Refusal("survey-unanswered", text)], notes, routine: [] };
+  }
+  return {
+    refusals: [...refusals, ...refuseDifferingData(survey, change)],
+    passing: refuseSilentMembers(survey, world, change),
+    notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
+    // no etcd of a stock 3.11 has hashes
+    routine: noteMissingHashes(survey),
+  };
+};
+
+/**
+ * Every reason not to remove a member now; none when no leaving host has one any more.
+ * @param world seen with its survey
+ * @param planned the leaving hosts in the order of the plan that is being carried out
+ */
+export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
+  const view = stayingEtcd(world, change);
+  if (view === undefined) return [new Refusal("etcd-down", "no master that stays could say who the etcd members are")];
+  const ambiguous = refusalsFrom(() => observedMembers(world, change, view.etcd));
+  if (ambiguous.length > 0) return ambiguous;
+  const members = observedMembers(world, change, view.etcd);
+  const { reasons } = decideRemovals({ ...removalQuestion(members, change), planned });
+  const { refusals = [], passing = [] } = etcdHealth(world, change, undefined);
+  return [...reasons, ...refusals, ...passing];
+}
+
+interface CertificateEnd {
+  readonly text: string;
+  readonly host: string;
+  /** The certificate's file; empty if the text is about several. */
+  readonly path: string;
+  /** Undefined: not known. */
+  readonly days?: number;
+}
+
+const certificateRefusal = ({ text, host, path }: CertificateEnd): Refusal => {
+  const about = `${host} ${path}`;
+  return path.startsWith("/etc/etcd/")
+    ? new Refusal(
+        "etcd-certificate-ends",
+        `${text}: renew etcd's certificates first (openshift-ansible's playbooks/openshift-etcd/redeploy-certificates.yml)`,
+        { about },
+      )
+    : new Refusal(
+        "api-certificate-ends",
+        `${text}: its API would not start again; renew the master's certificates first (openshift-ansible's playbooks/openshift-master/redeploy-certificates.yml)`,
+        { about },
+      );
+};
+
+/** Certificates on a host that have expired or are about to: etcd's, and those of its API and controllers. */
+export const refuseEndingCertificates = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
+  endingCertificates(name, facts, true)
+    .filter(({ path, days = leastDays }) => days < leastDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
+    .map(certificateRefusal);
+
+/** A staying host's certificates that expire soon, or whose expiry is unknown. */
+function endingCertificates(
+  name: string,
+  facts: World["hosts"][string] | undefined,
+  hasMember: boolean,
+): CertificateEnd[] {
+  if (!isReachable<MasterFacts>(facts)) return [];
+  const { certificates, openssl, identity } = facts;
+  const unclear = (text: string): CertificateEnd => ({ text, host: name, path: "" });
+  if (!openssl) return [unclear(`${name}: openssl is not there to tell when etcd's certificates end`)];
+  if (identity.time === 0)
+    return [unclear(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`)];
+  const unknown = (hasMember ? etcdCertificatePaths : []).filter(
+    (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
+  );
+  return [
+    ...certificates.flatMap(({ path, ends }) => {
+      if (ends === undefined || ends - identity.time >= fewDays * day) return [];
+      const left = ends - identity.time;
+      const on = new Date(ends * 1000).toISOString().slice(0, 16);
+      const word = left <= 0 ? `expired on ${on}Z` : `expires on ${on}Z, in ${inDays(left)},`;
+      return [{ text: `${name}: ${path} ${word} by the clock of that host`, host: name, path, days: left / day }];
+    }),
+    ...(unknown.length > 0 ? [unclear(`${name}: when ${unknown.join(", ")} ends could not be told`)] : []),
+  ];
+}
+
+function inDays(seconds: number): string {
+  const days = Math.floor(seconds / day);
+  return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
+}
+
+/** Members that are taken out on their own may be the damaged ones, if those that stay agree and are the majority. */
+function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
+  const groups = differingData(survey);
+  const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
+  const all = groups.flatMap(({ names }) => names);
+  if (groups.length === 0 || (others.length === 0 && 2 * (kept?.names.length ?? 0) > all.length)) return [];
+  const each = groups.map(({ hash, names: some }) => `${some.join(" and ")} ${hash}`).join(", ");
+  return [
+    new Refusal(
+      "data-differs",
+      `the etcd members hold different data at revision ${survey.revision} (hashes on ${survey.looks} looks: ${each}): one of them is corrupt; find out which, and take that member out first: by \`etcd: false\` in the line of a master, or by deleting the line of a host of etcd`,
+    ),
+  ];
+}
+
+/** A staying member must answer the survey; a leaving one may be dead. Other checks report ill members. */
+const refuseSilentMembers = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
+  Object.entries(survey.members)
+    .filter(([name, { status }]) => status === undefined && staysAs(name, change, "etcd"))
+    .filter(([name]) => isReachable(hosts[name]) && hosts[name].etcd?.healthy === true)
+    .map(
+      ([name, { url, seen }]) =>
+        new Refusal(
+          "member-silent",
+          `the etcd member of ${name} could not be asked at ${url} from ${survey.through} (${seen}): how far it is, and whether its data is that of the others, is not known; make it answer there first`,
+          { about: name },
+        ),
+    );
+
+const answeringMembers = ({ members }: MemberSurvey) =>
+  Object.entries(members).filter(([, { status }]) => status !== undefined);
+
+function noteMissingHashes(survey: MemberSurvey): string[] {
+  const all = answeringMembers(survey);
+  const without = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
+  return without.length === 0
+    ? []
+    : [
+        `${without.length === all.length ? "this etcd" : `the etcd of ${firstOfList(without, 4)}`} has no hash of its data (it came with 3.3): that all members hold the same is not proved`,
+      ];
+}
+
+function noteUncomparedData(survey: MemberSurvey): string[] {
+  const failed = answeringMembers(survey)
+    .filter(([, { hash }]) => hash === undefined)
+    .map(([name, { seen }]) => `${name}: ${seen}`);
+  return [
+    ...(failed.length === 0 ? [] : [`the hash of etcd's data could not be had of ${firstOfList(failed, 4)}`]),
+    ...(compactionsOf(survey.members).length > 1
+      ? [`the etcd members were compacted at different revisions on ${survey.looks} looks: their data was not compared`]
+      : []),
+  ];
+}
+
+/** Minor releases that differ are refused. */
+function notePatchVersions(observed: readonly ObservedMember[]): string[] {
+  const known = observed.filter(({ version }) => version !== "");
+  if (haveSeveralVersions(observed) || new Set(known.map(({ version }) => version)).size <= 1) return [];
+  return [
+    `the etcd members run different versions: ${known.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
+  ];
+}

@@ -1,0 +1,51 @@
+/** The reasons not to add a master's member to etcd. It counts for the quorum at once, before it runs. */
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { type MasterFacts, hasEtcdManifest } from "../../cluster/master/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { refuseEndingCertificates } from "./health.ts";
+
+const secondMember = "second-member";
+
+/** Every member must be healthy, and free of alarms. */
+export function objectionsOfMembers(host: string, world: World, change: Change): Refusal[] {
+  const view = stayingEtcd(world, change);
+  const members = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  if (members === undefined) return [new Refusal("etcd-down", "no host that stays could say who the etcd members are")];
+  const ill = members
+    .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)
+    .map(({ name, id }) => {
+      const text = `${host} joins etcd only while every member is healthy, and ${name} (${id}) is not: repair it first, or put \`etcd: false\` into the line of ${host}`;
+      return new Refusal("join-unsafe", text, { about: name });
+    });
+  if (members.length > 1 || change.settings.acknowledge.includes(secondMember)) return ill;
+  const text = `${host} would be the second member of etcd, which writes nothing from the moment that it is added until it runs, and needs a restore if it never does: acknowledge \`${secondMember}\` to accept that`;
+  return [...ill, new Refusal(secondMember, text, { risks: [secondMember] })];
+}
+
+/** What would keep its etcd from starting, or the others from talking to it. */
+export function* objectionsOfHost(host: string, world: World, change: Change): Generator<Refusal> {
+  const facts = ifReachable<MasterFacts>(world.hosts[host]);
+  if (facts === undefined) return;
+  const refusal = (code: RefusalCode, why: string): Refusal =>
+    new Refusal(code, `${host} cannot join etcd: ${why}`, { about: host });
+  const anew =
+    "put `etcd: false` into its line, or let openshift-ansible add its member (playbooks/openshift-etcd/scaleup.yml)";
+  if (!hasEtcdManifest(facts))
+    yield refusal("join-no-manifest", `etcd.yaml is not in ${masterPaths.disabled}; ${anew}`);
+  if (facts.nodeService?.active === false)
+    yield refusal(
+      "node-service-stopped",
+      `its node service would not start the pod; \`systemctl start ${facts.nodeService.unit}\``,
+    );
+  const trusted = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
+  if (trusted.length > 0 && !facts.trust.etcd.some((hash) => trusted.includes(hash)))
+    yield refusal(
+      "join-distrusted",
+      `its /etc/etcd/ca.crt is not that of the members, so its certificates are of another authority; ${anew}`,
+    );
+  yield* refuseEndingCertificates(host, facts);
+}

@@ -1,0 +1,59 @@
+/** Plans the return of a master's member: its files ready, the member added and in step. */
+import { masterPaths } from "../../cluster/paths.ts";
+import { rejoiningMasters } from "../../engine/model/change-hosts.ts";
+import { joiningMember } from "../../engine/model/joining.ts";
+import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
+import { editOfHostFile, fileEditStep, stayingMasterFacts } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Planner, World } from "../../engine/model/world.ts";
+import { type NamedMember, confForJoining } from "../../formats/etcd/conf.ts";
+import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { Unanswered } from "../../formats/text/refusal.ts";
+import { etcdConfOf, etcdOffSteps, setAsideStep } from "../../resources/etcd-membership/plan.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    /** Starts the host's etcd pod, adds its member unless that is there, and waits until it is as far as the others. */
+    "join-member": { readonly joining: NamedMember; readonly through: string };
+  }
+}
+
+/** The steps on the joining hosts themselves. */
+export const planJoiningHosts: Planner = (world, change) => {
+  if (rejoiningMasters(change).length === 0) return [];
+  const view = stayingEtcd(world, change);
+  if (view === undefined) throw new Unanswered("no healthy etcd member that stays could be asked");
+  return rejoiningMasters(change).flatMap((host): Step[] => {
+    const facts = stayingMasterFacts(world, host);
+    const member = memberOfHost(host, change, view.etcd.members);
+    if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes("etcd.yaml")) return [];
+    const join = joinStep(host, joiningMember(host, world, change), view.host, member);
+    return member === undefined ? [...preparingSteps(host, view.etcd.members, world), join] : [join];
+  });
+};
+
+/** etcd.conf comes before the data goes: started on an empty folder with the old file, etcd would found a cluster. */
+function preparingSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
+  const facts = stayingMasterFacts(world, host);
+  const { file } = etcdConfOf(world, host);
+  const edit = editOfHostFile(host, file, (text) => confForJoining(text, members));
+  const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";
+  return [
+    ...etcdOffSteps(facts, host),
+    ...(edit ? [fileEditStep(host, edit, title, [])] : []),
+    ...(facts.etcdData ? [setAsideStep(host)] : []),
+  ];
+}
+
+function joinStep(host: string, joining: NamedMember, through: string, member: ListedMember | undefined): Step {
+  const peers = joining.peerURLs.join();
+  const start = `mv ${masterPaths.disabled}/etcd.yaml ${masterPaths.pods}/etcd.yaml`;
+  const add = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peers}`}`] : [];
+  const what =
+    member === undefined
+      ? `add its etcd member (${joining.name}, ${peers}) through ${through}, judged anew right before, and start it`
+      : `start its etcd member ${member.id}`;
+  const title = `${what}; then wait until it is as far as the others`;
+  return { do: "join-member", host, joining, through, title, commands: [start, ...add] };
+}

@@ -1,0 +1,129 @@
+/** Collects the facts for deleting entries from /etc/hosts, and for putting them back. Nothing here throws. */
+import { collectStorage } from "../../checks/dependents/collect.ts";
+import { findServedVolumes } from "../../checks/dependents/data.ts";
+import { type Unreachable, ifKnown, isReachable } from "../../cluster/host/facts.ts";
+import { largestFile } from "../../cluster/host/framed-output.ts";
+import {
+  type HostsCleanupFacts,
+  type HostsFileFacts,
+  type RestorableHostsFile,
+  hostsFileScript,
+  parseHostsFileFacts,
+} from "../../cluster/host/hosts-file.ts";
+import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-files.ts";
+import { type LookAccess, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
+import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
+import { filterKeys, inChunks, mapValues } from "../../formats/collections.ts";
+import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import { readOwnMachineId } from "../../remote/machine/local-host.ts";
+import { findClusterUse, findRunHold, hostsDueForCleanup, withUncleanedLeaving } from "./due.ts";
+import { entryOwners } from "./entry-owners.ts";
+import { namePatterns } from "./verdicts.ts";
+
+/** A search names each retired host, and a command line has 128 KiB. */
+const namesPerSearch = 50;
+
+export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
+  const ownMachineId = await readOwnMachineId();
+  const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * largestFile };
+  return askHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
+}
+
+/** `world.hostsCleanup`, if a cleanup is due. */
+export async function collectDueCleanup(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  collect: CollectFacts,
+): Promise<Partial<World>> {
+  const names = hostsDueForCleanup(world, change);
+  if (names.length === 0) return {};
+  const all = withUncleanedLeaving(change);
+  const runHold = findRunHold(world, change);
+  const holds = Object.fromEntries(names.map((name) => [name, runHold ?? findClusterUse(name, world, change, all)]));
+  const collectVolumes = async (): Promise<Partial<World>> => {
+    const ofRun = await collect("storage");
+    return ofRun.storage === undefined ? collectStorage(session, world, all, collect) : ofRun;
+  };
+  const storage = Object.values(holds).includes(undefined) ? await collectVolumes() : {};
+  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, all, holds) };
+}
+
+/**
+ * @param world with the cluster's storage
+ * @param change in which the retired hosts leave
+ * @param holds for each retired host, why its entries have to wait, as far as that is known already
+ */
+export async function collectCleanupFacts(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  holds: Readonly<Record<string, string | undefined>>,
+): Promise<HostsCleanupFacts> {
+  const held = mapValues(holds, (hold, name) => hold ?? findServedVolume(name, world, change));
+  const ready = Object.keys(holds).filter((name) => !(name in held));
+  if (ready.length === 0) return { ready, held, files: {} };
+  const { probes } = session.driver;
+  const ownerOf = entryOwners(world, change);
+  const files = await probeHosts(session, world, addressesOf(stayingHosts(change)), async (host) => {
+    const facts = await probes.hostsFile(host);
+    if (!isReachable(facts)) return facts;
+    const listed = new Set(facts.readOnly === undefined ? parseHostsEntries(facts.file.text).map(ownerOf) : []);
+    const searched = ready
+      .filter((name) => listed.has(name))
+      .map((name) => ({ name, words: namePatterns(name, change) }));
+    const references: FileMention[] = [];
+    for (const some of inChunks(searched, namesPerSearch)) {
+      const found = await probes.hostLeftovers(host, some);
+      if (!isReachable(found)) return found;
+      if (found.cut !== "") return { unreachable: `the search of its files was incomplete (${found.cut})` };
+      references.push(...usedReferences(found));
+    }
+    return { ...facts, references };
+  });
+  return { ready, held, files };
+}
+
+function findServedVolume(name: string, world: World, change: Change): string | undefined {
+  const storage = ifKnown(world.storage);
+  if (storage === undefined) return "the cluster's volumes could not be listed";
+  const [volume] = findServedVolumes(name, storage, world, change).found ?? [];
+  return volume && `that host ${volume.relation}`;
+}
+
+/** A kubeconfig only uses the server of its current context. */
+const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention[] =>
+  named.flatMap((mention) => {
+    const used = kubeconfigs.find(({ path }) => path === mention.path)?.lines;
+    const lines = mention.lines.filter((line) => used?.includes(line) ?? true);
+    return mention.path === hostsFilePath || lines.length === 0 ? [] : [{ ...mention, lines }];
+  });
+
+/** `world.hostsRestore`, if a master returns. There may be hundreds of nodes, so they are only read after a cleanup. */
+export async function collectRestorableFiles(
+  session: LookAccess,
+  world: World,
+  change: Change,
+): Promise<Partial<World>> {
+  const pattern = Object.keys(returningHosts(change))
+    .map((name) => namePatterns(name, change).short)
+    .join("|");
+  if (pattern === "") return {};
+  const { probes } = session.driver;
+  const probe = async (host: RemoteHost): Promise<RestorableHostsFile | Unreachable | undefined> => {
+    const kept = await probes.keptTexts(host, [hostsFilePath], pattern);
+    if ("unknown" in kept) return { unreachable: kept.unknown };
+    const copies = kept.texts[hostsFilePath] ?? [];
+    const facts = copies.length === 0 ? undefined : await probes.hostsFile(host);
+    return isReachable(facts) ? { ...facts, copies } : facts;
+  };
+  const hosts = addressesOf(stayingHosts(change));
+  const controlPlane = filterKeys(hosts, (name) => staysAs(name, change, "master", "etcd", "balancer"));
+  const files = await probeHosts(session, world, controlPlane, probe);
+  if (change.settings.etcHosts !== "clean" && !Object.values(files).some((facts) => isReachable(facts))) return {};
+  const nodes = filterKeys(hosts, (name) => !(name in controlPlane));
+  return { hostsRestore: { ...files, ...(await probeHosts(session, world, nodes, probe)) } };
+}

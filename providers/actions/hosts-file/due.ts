@@ -1,0 +1,54 @@
+/** Decides whose entries are due for deletion, before any /etc/hosts is read. */
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { hostsCleanedLine, recordedLines } from "../../engine/ledger/ends.ts";
+import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
+import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
+import { successorOf } from "../../engine/model/declared-hosts.ts";
+import { isDistinctive } from "../../engine/model/host-names.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { hasMember } from "../../engine/model/members.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { addressMatcher } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { mastersAwaitingRestart } from "../../resources/master-config/plan.ts";
+
+/** The change in which the hosts with entries leave again, so that their names and addresses can be looked up. */
+export function withUncleanedLeaving(change: Change): Change {
+  const earlier = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
+  const named = withHostNames(change, { ...mapValues(earlier, ({ names }) => names), ...hostNamesOf(change) });
+  return withLeaving(named, { ...leavingHosts(change), ...mapValues(earlier, ({ host }) => host) });
+}
+
+/** The retired hosts that have not had their cleanup. A name or address that is declared keeps its entries. */
+export function hostsDueForCleanup(world: World, change: Change): string[] {
+  const [recorded, all] = [recordedLines(world, change), withUncleanedLeaving(change)];
+  return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
+    recorded.has(hostsCleanedLine(id)) || successorOf(name, all) ? [] : [name],
+  );
+}
+
+/** Why no entry may be deleted in this run. A running API resolves the etcd members that it read at its start. */
+export function findRunHold(world: World, change: Change): string | undefined {
+  if (hasOperation(change, "return")) return "a master is returning";
+  const awaiting = unlessRefused(() => mastersAwaitingRestart(world, change));
+  return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
+}
+
+/**
+ * What of the host stays in the cluster after this change; undefined if nothing does.
+ * @param all the change in which that host leaves
+ */
+export function findClusterUse(name: string, world: World, change: Change, all: Change): string | undefined {
+  const [cluster, isMember] = [ifReachable(world.cluster), hasMember(name, world, all)];
+  if (cluster === undefined || cluster.unknown.length > 0 || isMember === undefined)
+    return "the cluster could not be queried";
+  if (isMember && !leavesAs(name, change, "etcd")) return "an etcd member stays on that host";
+  const isHost = addressMatcher(identityOf(name, all));
+  const isUsed = cluster.nodes.some(
+    (node) =>
+      !leavesAs(node.name, change, "node") &&
+      [node.name, node.called ?? "", node.address ?? ""].filter(isDistinctive).some(isHost),
+  );
+  return isUsed ? "a Node has its name or address" : undefined;
+}

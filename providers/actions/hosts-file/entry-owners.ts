@@ -1,0 +1,32 @@
+/** Finds the host that an entry of /etc/hosts belongs to. */
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { addressInChange, logInsOf } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { canonicalAddress, isIpLiteral } from "../../formats/addresses.ts";
+import type { HostsEntry } from "../../formats/hosts-file.ts";
+
+/**
+ * An entry belongs to a host if all its names are that host's alone, and no other host of the cluster has its address.
+ * A name counts with and without its domain.
+ */
+export function entryOwners({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
+  const owners = new Map<string, Set<string>>();
+  const claim = (host: string, words: readonly (string | undefined)[]): void => {
+    const known = words.flatMap((word) => (word ? [canonicalAddress(word)] : []));
+    const short = known.flatMap((word) => (isIpLiteral(word) ? [] : word.split(".", 1)));
+    for (const word of [...known, ...short]) owners.set(word, (owners.get(word) ?? new Set()).add(host));
+  };
+  for (const name of Object.keys(change.hosts))
+    if (addressInChange(name, change) !== undefined)
+      claim(name, [name, ...identityOf(name, change).addresses, logInsOf(change)[name]?.sshAddress]);
+  for (const name of Object.keys(change.settings.loadBalancers)) claim(name, [name]);
+  for (const { name, called, address, addresses = [] } of ifReachable(cluster)?.nodes ?? [])
+    claim(name, [name, called, address, ...addresses]);
+  const ownersOf = (word: string): string[] => [...(owners.get(canonicalAddress(word)) ?? [])];
+  return ({ address, names }) => {
+    const [owner] = ownersOf(names[0] ?? "");
+    const isKnown = names.every((name) => ownersOf(name).length > 0);
+    return isKnown && [address, ...names].flatMap(ownersOf).every((other) => other === owner) ? owner : undefined;
+  };
+}

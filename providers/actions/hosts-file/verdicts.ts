@@ -1,0 +1,91 @@
+/** Decides, for each declared host, which entries of the retired hosts are deleted and which are kept. */
+import { type FileFacts, isReachable } from "../../cluster/host/facts.ts";
+import type { SearchedHostsFile } from "../../cluster/host/hosts-file.ts";
+import { type HostPatterns, hostPatterns } from "../../cluster/host/patterns.ts";
+import { addressInChange } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
+import { groupBy, mapValues } from "../../formats/collections.ts";
+import { type HostsEntry, parseHostsEntries } from "../../formats/hosts-file.ts";
+import { withUncleanedLeaving } from "./due.ts";
+import { entryOwners } from "./entry-owners.ts";
+
+/** The entries of one retired host in one file. */
+export interface EntryVerdict {
+  readonly retired: string;
+  readonly entries: readonly HostsEntry[];
+  /** Why they are kept; absent if they may be deleted. */
+  readonly kept?: string;
+}
+
+interface EntryPlace {
+  /** The declared host that has the file. */
+  readonly host: string;
+  readonly retired: string;
+}
+
+export interface FileVerdicts {
+  readonly file: FileFacts;
+  readonly verdicts: readonly EntryVerdict[];
+}
+
+export const deletableLines = (file: FileVerdicts | undefined, name: string): number[] =>
+  (file?.verdicts ?? []).flatMap(({ retired, entries, kept }) =>
+    retired === name && kept === undefined ? entries.map(({ line }) => line) : [],
+  );
+
+/** Finds the references that need an entry: those by name. */
+export function namePatterns(name: string, change: Change): HostPatterns {
+  const names = identityOf(name, change).addresses.filter((word) => !isIpLiteral(word));
+  const { short } = hostPatterns(name, names);
+  return { whole: short, short };
+}
+
+/** By declared host that answered. */
+export function judgeEntries(world: World, change: Change): Record<string, FileVerdicts> {
+  const { ready = [], files = {} } = world.hostsCleanup ?? {};
+  if (ready.length === 0) return {};
+  const all = withUncleanedLeaving(change);
+  const [ownerOf, isReady] = [entryOwners(world, all), new Set(ready)];
+  const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
+  const plans = hasReferences ? planRemovals(world, change) : [];
+  return mapValues(files, (facts, host) => {
+    if (!isReachable(facts)) return undefined;
+    const byOwner = groupBy(parseHostsEntries(facts.file.text), ownerOf);
+    const verdicts = [...byOwner].flatMap(([retired, entries]): EntryVerdict[] => {
+      if (retired === undefined || !isReady.has(retired)) return [];
+      const kept =
+        facts.readOnly ??
+        findOwnUse({ host, retired }, facts, all) ??
+        findRemainingReference({ host, retired }, facts, plans, all);
+      return [{ retired, entries, ...(kept !== undefined && { kept }) }];
+    });
+    return { file: facts.file, verdicts };
+  });
+}
+
+/** `report` and a return log in to the retired host, and its name is resolved on this machine or on the bastion. */
+function findOwnUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
+  const { logIn = change.hosts[retired]?.uncleaned?.logIn } = change.hosts[retired] ?? {};
+  if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
+  const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
+  const isBastion = bastion !== undefined && bastion !== false && isAddressOf(identityOf(host, change), bastion.host);
+  return facts.isThisMachine || isBastion ? "this program uses it to log in to the retired host by name" : undefined;
+}
+
+/** haproxy, for example, does not start with a server name that it cannot resolve. */
+function findRemainingReference(
+  { host, retired }: EntryPlace,
+  { references }: SearchedHostsFile,
+  plans: RemovalSteps,
+  change: Change,
+): string | undefined {
+  const remaining = references.find(({ leaving, path, lines }) => {
+    if (leaving !== retired) return false;
+    const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
+    return lines.some((line) => !removed.includes(line));
+  });
+  return remaining && `${remaining.path} still uses that name`;
+}

@@ -1,0 +1,42 @@
+/** The pools with the masters that a scale-up has left out of them. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { apiLines, identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { fileWithText, isReachable } from "../../cluster/host/facts.ts";
+import { adoptedMasters, hasOperation, leavingMasters } from "../../engine/model/change-hosts.ts";
+import { establishedMasters } from "../../engine/model/joining.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { addHostServers } from "../../formats/haproxy/new-servers.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+
+/**
+ * The configuration with the adopted masters that it has no line for; whoever has one was put there on purpose.
+ * @throws Refusal where a line would be a guess
+ */
+export function adoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
+  const identity = (name: string) => identityAtBalancer(facts, name, change);
+  const added = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
+  if (added.length === 0) return { config: facts.config, added };
+  const staying = Object.keys(establishedMasters(change));
+  const others = (staying.length > 0 ? staying : leavingMasters(change)).map(identity);
+  const config = added.reduce<HaproxyConfig>((now, name) => addHostServers(now, identity(name), others), facts.config);
+  return { config, added };
+}
+
+/** The facts once this configuration is written and loaded. */
+export function balancerWith(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
+  const written = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
+  return { ...facts, config: new HaproxyConfig(written), unloaded: false };
+}
+
+/** The world as the steps after those of the load balancers find it. */
+export function withAdoptedServers(world: World, change: Change): World {
+  if (!hasOperation(change, "adoption")) return world;
+  const balancers = mapValues(world.balancers, (facts) =>
+    isReachable(facts)
+      ? (unlessRefused(() => balancerWith(facts, adoptedServers(facts, change).config)) ?? facts)
+      : facts,
+  );
+  return { ...world, balancers };
+}

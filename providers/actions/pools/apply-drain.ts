@@ -1,0 +1,74 @@
+/** Drains servers of one haproxy: no new connections, and a wait for the open ones. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { drainScript, haproxyOutput, tellScript } from "../../cluster/haproxy/scripts.ts";
+import { type PoolServer, drainLimits, runtimeCommand } from "../../cluster/haproxy/server-state.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { runWithProgress } from "../../remote/host/run-with-progress.ts";
+import { haproxySettings } from "./collect.ts";
+
+/** `servers` is empty where a reload has taken them out already; `peers` are their `address:port`. */
+interface DrainedServers {
+  readonly servers: readonly PoolServer[];
+  readonly peers: readonly string[];
+  /** Runtime commands that follow the wait. */
+  readonly then: readonly string[];
+}
+
+/** Open sessions are waited for, bounded: a watch never ends by itself, the API ends it. */
+export async function drainServers(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  options: DrainedServers,
+): Promise<void> {
+  const { seconds, still } = drainLimits(haproxySettings(context, name));
+  if (options.servers.length === 0 && (options.peers.length === 0 || seconds === 0)) return;
+  const commands = (state: "drain" | "ready") => options.servers.map((server) => runtimeCommand(facts, server, state));
+  const script = drainScript({
+    ...options,
+    socket: facts.socket,
+    out: commands("drain"),
+    back: commands("ready"),
+    seconds,
+    still,
+  });
+  const what =
+    options.peers.length > 0 ? options.peers.join(", ") : options.servers.map(({ server }) => server).join(", ");
+  let left = "0";
+  const { code, lines } = await runWithProgress(
+    hostOfChange(context, name),
+    script,
+    { what: `draining ${what}`, deadline: seconds + 60, idle: 60 },
+    (line) => {
+      const [, sessions, after] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
+      if (sessions === undefined) return;
+      left = sessions;
+      if (sessions !== "0")
+        context.say(
+          `${name}: no new connections to ${what}; ${openConnections(sessions)} after ${after ?? ""} s of at most ${seconds}`,
+        );
+    },
+  );
+  if (code !== 0) throw new Error(`${name}: draining ${what} failed:\n${haproxyOutput(lines.join("\n"))}`);
+  if (left !== "0")
+    context.say(`${name}: ${openConnections(left)} to ${what} at the end of the wait; the API ends them itself`);
+}
+const openConnections = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
+
+/** Puts drained servers back into service; it is no error if one is gone by now. */
+export async function undrainServers(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  drained: readonly PoolServer[],
+): Promise<void> {
+  if (drained.length === 0) return;
+  const commands = drained.map((server) => runtimeCommand(facts, server, "ready"));
+  const options = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
+  const result = await permitChange(context)
+    .then(() => hostOfChange(context, name).run(tellScript(facts.socket, commands), options))
+    .catch((error: unknown) => error);
+  if (result instanceof Error)
+    context.say(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);
+}

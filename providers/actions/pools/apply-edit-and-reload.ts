@@ -1,0 +1,158 @@
+/** Files of one haproxy: edit, check, load, prove; everything back if it is not proved. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { unitShell } from "../../cluster/haproxy/probe.ts";
+import {
+  type ExpectedServer,
+  balancerExitCodes,
+  haproxyOutput,
+  proofScript,
+  reloadScript,
+} from "../../cluster/haproxy/scripts.ts";
+import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../../cluster/haproxy/server-state.ts";
+import type { FileReplacement } from "../../cluster/host/facts.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { applyEdit, hostOfChange, keptCopyPath, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { readFile } from "../../remote/host/files.ts";
+import { undrainServers } from "./apply-drain.ts";
+import { haproxySettings, proofSeconds } from "./collect.ts";
+
+export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
+  servers.map((server) => ({ server, be: what }));
+
+/** The servers that an edit drops; those that were drained for it. */
+interface DroppedServers {
+  readonly gone: readonly PoolServer[];
+  readonly drained: readonly PoolServer[];
+  /** Called as soon as haproxy sends them nobody, while it still checks the others. */
+  readonly loaded?: () => void;
+}
+
+/** Edits, loads and proves; on failure it restores the old files, and reports how both went. */
+export async function editLoadProve(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  edits: readonly FileReplacement[],
+  wanted: readonly ExpectedServer[],
+  leaving: DroppedServers = { gone: [], drained: [] },
+): Promise<void> {
+  const done: FileReplacement[] = [];
+  try {
+    for (const edit of edits) {
+      // a drain may have lasted longer than pulumi
+      await permitChange(context);
+      await editCheckedFile(context, name, facts, edit);
+      done.push(edit);
+    }
+    const isEarly = leaving.loaded !== undefined && facts.stats !== undefined;
+    await loadAndProve(context, name, facts, isEarly ? wanted.filter(({ be }) => be !== "up") : wanted, "load");
+    leaving.loaded?.();
+    if (isEarly) await loadAndProve(context, name, facts, wanted, "look");
+  } catch (error) {
+    if (done.length === 0) {
+      await undrainServers(context, name, facts, leaving.drained);
+      throw error;
+    }
+    // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
+    await permitChange(context);
+    const why = messageOf(error);
+    context.say(`not proved, putting back what was there: ${why}`);
+    const again = await restoreOldFiles(context, name, facts, done, leaving);
+    const kept = done.map(({ before }) => keptCopyPath(context, before.path)).join(", ");
+    throw new Error(`${name}: the edit was ${again}\nWhy: ${why}\nWhat was there is kept in ${kept}`, {
+      cause: error,
+    });
+  }
+}
+
+/** haproxy checks the new file together with the others, as the unit would load them. */
+function editCheckedFile(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  edit: FileReplacement,
+): Promise<void> {
+  const shell = unitShell(haproxySettings(context, name).service);
+  return applyEdit(
+    context,
+    hostOfChange(context, name),
+    edit,
+    (temporary) => `${shell}\nas_unit ${checkCommand(facts, { [edit.before.path]: temporary })} 2>&1`,
+  );
+}
+
+/** @throws Error with what the reload said, or with what was not so in the end */
+export async function loadAndProve(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  wanted: readonly ExpectedServer[],
+  how: "load" | "look",
+  first = "",
+): Promise<void> {
+  const settings = haproxySettings(context, name);
+  const script = proofScript({
+    service: settings.service,
+    api: apiThroughBalancer(settings, facts),
+    address: settings.address,
+    standbyFor: facts.standbyFor,
+    socket: facts.stats === undefined ? "" : facts.socket,
+    wanted,
+    seconds: proofSeconds,
+    first:
+      how === "load"
+        ? { script: reloadScript(settings.service, settings.restart), reloads: true }
+        : { script: first, reloads: false },
+  });
+  const { code, stdout } = await hostOfChange(context, name).run(script, {
+    what: how === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
+    deadline: proofSeconds + 120,
+    ok: [0, ...Object.values(balancerExitCodes)],
+  });
+  if (code === 0) return;
+  if (code === balancerExitCodes.unproved)
+    throw new Error(`${name}: not proved within ${proofSeconds} s:\n${haproxyOutput(stdout)}`);
+  throw new Error(
+    `${name}: ${code === balancerExitCodes.reload ? "haproxy was not loaded anew" : "haproxy refused"}:\n${haproxyOutput(stdout)}`,
+  );
+}
+
+/** The old files are in place again; says in which state they left haproxy. */
+async function restoreOldFiles(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  done: readonly FileReplacement[],
+  { gone, drained }: DroppedServers,
+): Promise<string> {
+  const host = hostOfChange(context, name);
+  for (const edit of done.toReversed()) {
+    const { path } = edit.before;
+    const file = await readFile(host, path);
+    if (file?.text !== edit.after) {
+      await undrainServers(context, name, facts, drained);
+      return `not taken back: ${path} is no longer as we left it, so it stays as somebody wrote it; look at it`;
+    }
+    // no check: it is what haproxy ran with
+    const before = { path, text: file.text, sha256: file.sha256 };
+    await applyEdit(context, host, { before, after: edit.before.text });
+  }
+  const wanted = expectServers(
+    "up",
+    gone.filter((server) => isServerUp(facts.stats ?? [], server)),
+  );
+  try {
+    await loadAndProve(context, name, facts, wanted, "load");
+    await undrainServers(context, name, facts, drained); // a state file may have kept it out
+    return "taken back, and the old configuration is loaded and proved again";
+  } catch (error) {
+    const why = messageOf(error);
+    await undrainServers(context, name, facts, drained);
+    const runsOn = await loadAndProve(context, name, facts, wanted, "look").then(
+      () => "haproxy runs on as before, which is proved",
+      (still: unknown) => `what runs is not proved either: ${messageOf(still)}`,
+    );
+    return `taken back: the old files are in place, but could not be loaded:\n${why}\n${runsOn}`;
+  }
+}

@@ -1,0 +1,58 @@
+/** One haproxy as it is now. */
+import { askAtApiPort } from "../../cluster/haproxy/api-ports.ts";
+import { type BalancerFacts, balancerFacts } from "../../cluster/haproxy/facts.ts";
+import { balancerProbe, balancerProbeOptions } from "../../cluster/haproxy/probe.ts";
+import { type PoolServer, isRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { serverEntries } from "../../formats/haproxy/edit.ts";
+
+/** Seconds in which a load balancer must prove itself. */
+export const proofSeconds = 30;
+
+export const haproxySettings = (context: StepContext, name: string) => {
+  const entry = context.change.settings.loadBalancers[name];
+  if (entry?.kind !== "haproxy") throw new Error(`${name} is no haproxy load balancer`);
+  return entry;
+};
+
+export async function lookAtBalancer(context: StepContext, name: string): Promise<BalancerFacts> {
+  const entry = haproxySettings(context, name);
+  const facts = await askAtApiPort(entry, context.change, async (api) => {
+    const probe = balancerProbe(balancerProbeOptions(entry, context.change, api));
+    const options = { what: `looking at ${name}`, deadline: 60, limit: 2 ** 25, ok: "any" } as const;
+    const { stdout } = await hostOfChange(context, name).ask(probe, options);
+    return balancerFacts(stdout, entry.config, api);
+  });
+  if (facts.config.files.length === 0)
+    throw new Error(`${name}: its configuration could not be read (${facts.filesSeen})`);
+  return facts;
+}
+
+/** Never leaves a pool without a server: waits until another is UP, unless the one that goes is DOWN anyway. */
+export async function awaitOthersUp(
+  context: StepContext,
+  name: string,
+  facts: BalancerFacts,
+  going: readonly PoolServer[],
+): Promise<readonly PoolServer[]> {
+  const same = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
+  const others = serverEntries(facts.config).filter(
+    (server) =>
+      !server.disabled &&
+      going.some((goes) => goes.section === server.section) &&
+      !going.some((goes) => same(goes, server)),
+  );
+  if (facts.stats === undefined) return [];
+  let rows = facts.stats;
+  await waitForAnswer(context, `${name}: another server of each pool is UP`, proofSeconds, async () => {
+    const isDown = (server: PoolServer) => rows.some((row) => isRowOf(row, server) && row.status.startsWith("DOWN"));
+    const alone = going.filter(
+      (goes) => !isDown(goes) && !others.some((server) => server.section === goes.section && isServerUp(rows, server)),
+    );
+    if (alone.length === 0) return { done: undefined };
+    rows = (await lookAtBalancer(context, name)).stats ?? [];
+    return { seen: alone.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
+  });
+  return others.filter((server) => isServerUp(rows, server));
+}

@@ -1,0 +1,41 @@
+/** Pools of one haproxy that have only leaving hosts, and which of them `lone-server` may give up. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { apiLines, apiThroughBalancer, identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import type { Change } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { clientPorts } from "../../formats/haproxy/binds.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { type ServerLine, portPart, serversOfHost } from "../../formats/haproxy/servers.ts";
+import type { HaproxySettings } from "../../formats/settings.ts";
+
+/**
+ * The titles of the sections that have only leaving hosts, except the pool of the API.
+ * A pool is the API's if it gets the clients of the API's port, and no pool with a remaining master gets them too.
+ * @param config the load balancer's, with the lines that are added first
+ */
+export function dispensableSections(
+  config: HaproxyConfig,
+  facts: BalancerFacts,
+  settings: HaproxySettings,
+  change: Change,
+): string[] {
+  const identity = (name: string) => identityAtBalancer(facts, name, change);
+  const leaving = new Set(
+    Object.keys(leavingAs(change, "master", "node")).flatMap((name) => serversOfHost(config.servers, identity(name))),
+  );
+  const pools = [...groupBy(config.servers, ({ section }) => section.title).values()];
+  const emptied = pools.filter((servers) => servers.every((server) => leaving.has(server))).map(([first]) => first);
+  if (emptied.length === 0) return [];
+  const portsInto = clientPorts(config.lines);
+  const apiPort = portPart(apiThroughBalancer(settings, facts));
+  const served = new Set(
+    stayingMasters(change).flatMap((name) => apiLines(config, identity(name)).map(({ section }) => section)),
+  );
+  const getsApiPort = ({ section }: ServerLine): boolean => portsInto(section).some((port) => port === apiPort);
+  const isApiServed = pools.some(([first]) => served.has(first.section.title) && getsApiPort(first));
+  // where the files do not show a pool's ports, any pool with a remaining master counts
+  const isNeeded = (server: ServerLine): boolean =>
+    portsInto(server.section).length === 0 ? served.size === 0 : getsApiPort(server) && !isApiServed;
+  return emptied.filter((server) => !isNeeded(server)).map(({ section }) => section.title);
+}

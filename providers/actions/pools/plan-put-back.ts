@@ -1,0 +1,71 @@
+/** Plans to put a host's server lines back into one haproxy: for a return, and after a blocked drain. */
+import { identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import type { HostIdentity } from "../../formats/addresses.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { planBalancer } from "../../resources/load-balancer-pool/plan.ts";
+
+export interface BalancerReturn {
+  /** What is done at the load balancer; undefined: nothing can be, or has to be. */
+  readonly step: Step<"balance"> | undefined;
+  /** Hosts that will not be in its pools all the same: name → why. */
+  readonly missing: Readonly<Record<string, string>>;
+}
+
+/** Plans to restore the lines of hosts that were to leave, at one haproxy. `change` must have them as staying. */
+export function planBalancerReturn(
+  world: World,
+  change: Change,
+  balancer: string,
+  knownLines: KnownLines,
+  names: readonly string[],
+): BalancerReturn {
+  const none = (why: string): BalancerReturn => ({
+    step: undefined,
+    missing: Object.fromEntries(names.map((name) => [name, why])),
+  });
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts)) return none(facts?.unreachable ?? "it was not looked at");
+  if (facts.config.files.length === 0) return none(`its configuration could not be read (${facts.filesSeen})`);
+  // only their lines are looked for; the servers of the others are proved UP besides
+  const masters = filterKeys(world.hosts, (name) => names.includes(name));
+  try {
+    const [step] = planBalancer(balancer, knownLines)({ ...world, hosts: masters }, change);
+    const balance = step?.do === "balance" ? step : undefined;
+    const texts = new Map(balance?.edits.map((edit) => [edit.before.path, edit.after]));
+    const config = facts.config.withTexts(({ path, text }) => texts.get(path) ?? text);
+    const missing = names.flatMap((name): [string, string][] => {
+      const why = whyServersMissing(config, knownLines, identityAtBalancer(facts, name, change), world.hosts[name]);
+      return why === undefined ? [] : [[name, why]];
+    });
+    return { step: balance, missing: Object.fromEntries(missing) };
+  } catch (error) {
+    if (error instanceof Refusal) return none(error.message);
+    throw error;
+  }
+}
+
+/** Undefined: the host has all its lines. */
+function whyServersMissing(
+  config: HaproxyConfig,
+  knownLines: KnownLines,
+  host: HostIdentity,
+  facts: World["hosts"][string] | undefined,
+): string | undefined {
+  try {
+    const whole = restoreHostServers(config, knownLines, host).restored.length === 0;
+    if (whole && hostServerEntries(config, host).length > 0) return undefined;
+  } catch (error) {
+    if (error instanceof Refusal) return error.message;
+    throw error;
+  }
+  if (!isReachable(facts)) return `${host.name} cannot be asked whether its API is ready`;
+  const { ready, asked, seen } = facts.readiness;
+  return ready ? "where its lines stood is not remembered" : `its API is not ready (${asked}: ${seen})`;
+}

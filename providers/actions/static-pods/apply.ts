@@ -1,0 +1,86 @@
+/** Static pods go off and on: the manifest is moved away, and back. */
+import { clusterFacts } from "../../cluster/api/facts.ts";
+import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
+import { leasesProbe } from "../../cluster/api/probe.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { askForOutput, hostOfChange, shortPause, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { stayingMasters } from "../../engine/model/change-hosts.ts";
+import { withDeclaredNames } from "../../engine/model/host-names.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { withdrawEndpoint } from "../../resources/service-endpoints/apply.ts";
+import { leavingLeader } from "./plan.ts";
+
+/** A manifest that is already in `disabled/` under its name is kept under a numbered one. */
+const moveManifestScript = (manifest: string): string => {
+  const [from, to] = [`${masterPaths.pods}/${manifest}`, `${masterPaths.disabled}/${manifest}`];
+  return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${from} ]; then mv -T --backup=numbered ${from} ${to}; fi && [ ! -e ${from} ]`;
+};
+
+/** Moves the manifest and waits for the process: the kubelet notices within 20 s, and gives it 30 to end. */
+export async function disableManifest(
+  context: StepContext,
+  name: string,
+  manifest: string,
+  port: number,
+): Promise<void> {
+  await hostOfChange(context, name).run(moveManifestScript(manifest), {
+    what: `moving ${manifest} away`,
+    deadline: 30,
+  });
+  await waitUntilClosed(context, name, port);
+}
+
+export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
+  const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
+  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
+  await hostOfChange(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
+}
+
+export const waitUntilClosed = (context: StepContext, name: string, port: number): Promise<void> =>
+  waitForPort(context, name, port, "closed");
+
+export async function waitForPort(
+  context: StepContext,
+  name: string,
+  port: number,
+  wanted: "open" | "closed",
+): Promise<void> {
+  const host = hostOfChange(context, name);
+  const ask = async (): Promise<{ done: true } | { seen: string }> => {
+    const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
+    const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
+    const isOpen = stdout.trim() !== "";
+    return isOpen === (wanted === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
+  };
+  await waitForAnswer(context, `${name}: port ${port} ${wanted}`, 120, ask, shortPause);
+}
+
+/** Controllers and API off on the leaving host; with `lease`, until other masters hold the controllers' leases. */
+export async function stopStaticPod(context: StepContext, step: Step<"disable-manifest">): Promise<void> {
+  const isApi = step.manifest === "apiserver.yaml";
+  if (isApi) await withdrawEndpoint(context, step.host);
+  await disableManifest(context, step.host, step.manifest, step.port);
+  if (isApi) await withdrawEndpoint(context, step.host);
+  if (!step.lease) return;
+  const holders = await waitForAnswer(
+    context,
+    "other masters hold the controllers' leases",
+    120,
+    async () => {
+      const leases = await lookAtLeases(context);
+      const leader = leavingLeader(leases, context.change);
+      return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
+    },
+    // a lease that is not given up runs out after 15 s
+    (pauses) => (pauses < 4 ? 3 : 0.5),
+  );
+  context.say(`the controllers' lease is with ${holders.join(" and ")}`);
+}
+
+async function lookAtLeases(context: StepContext): Promise<Leases> {
+  const [first = ""] = stayingMasters(context.change);
+  const stdout = await askForOutput(context, first, leasesProbe(), "asking who holds the controllers' leases", 60);
+  return withDeclaredNames(clusterFacts(stdout), context.change).controllers;
+}

@@ -1,0 +1,84 @@
+/** Plans to switch off static pods: the APIs of leaving masters, and any for other plans. */
+import { type Leases, describeRemainingLeader } from "../../cluster/api/leases.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { type KnownHosts, leavingHosts, leavingMasters } from "../../engine/model/change-hosts.ts";
+import { leavingMasterFacts } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { withdrawCommands } from "../../resources/service-endpoints/plan.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "disable-manifest": {
+      readonly manifest: string;
+      readonly port: number;
+      /** Until masters that stay hold the controllers' leases. */
+      readonly lease: boolean;
+    };
+  }
+}
+
+/** Masters that stay must hold the controllers' leases. */
+export function leaseNotHandedOver(
+  step: Step<"disable-manifest">,
+  { cluster }: World,
+  change: Change,
+): string | undefined {
+  const holder = step.lease ? leavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
+  return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
+}
+
+/** The leaving master that still leads the controllers, if any. */
+export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
+  leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
+
+/** The leaving masters that can be asked. */
+export const answeringLeavers = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
+  leavingMasters(change).flatMap((host) => {
+    const facts = leavingMasterFacts(world, change, host);
+    return facts === undefined ? [] : [{ host, facts }];
+  });
+
+export const planStaticPods: Planner = (world, change) =>
+  answeringLeavers(world, change).flatMap(({ host, facts }) =>
+    disableManifestSteps(facts, host, "apiserver.yaml", facts.apiPort, false).map((step) => ({
+      ...step,
+      commands: [withdrawCommands(leavingHosts(change)[host]?.address ?? host), ...(step.commands ?? [])],
+    })),
+  );
+
+export const isPodOn = (facts: MasterFacts, manifest: string, port: number): boolean =>
+  facts.pods.includes(manifest) || facts.listeners.some((listener) => listener.port === port);
+
+export function disableManifestSteps(
+  facts: MasterFacts,
+  host: string,
+  manifest: string,
+  port: number,
+  lease: boolean,
+): Step[] {
+  if (!isPodOn(facts, manifest, port)) return [];
+  const there = facts.pods.includes(manifest);
+  const what =
+    { "controller.yaml": "controllers", "apiserver.yaml": "API", "etcd.yaml": "etcd pod" }[manifest] ?? manifest;
+  return [
+    {
+      do: "disable-manifest",
+      host,
+      manifest,
+      port,
+      lease,
+      title: there
+        ? `${what} off: ${manifest} to disabled/, until port ${port} is closed${lease ? " and other masters hold the controllers' leases" : ""}`
+        : `wait until port ${port} of the ${what} is closed`,
+      commands: there ? disableManifestCommands(manifest) : [],
+    },
+  ];
+}
+
+export const disableManifestCommands = (manifest: string): string[] => [
+  `mkdir -p ${masterPaths.disabled}`,
+  `mv ${masterPaths.pods}/${manifest} ${masterPaths.disabled}/${manifest}`,
+];

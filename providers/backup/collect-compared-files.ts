@@ -1,0 +1,53 @@
+/** Reads the compared files from the archive that is going to restore them. */
+import { posix } from "node:path";
+import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
+import type { ItemFiles } from "../cluster/master/configured-files.ts";
+import { pathsBeyond } from "../cluster/master/pod-mounts.ts";
+import { type FileContents, type ProfileQuery, hashOfSecret } from "../cluster/master/profile.ts";
+import type { ArchiveEntry } from "../formats/archive-entries.ts";
+import { mapValues } from "../formats/collections.ts";
+import type { Settings } from "../formats/settings.ts";
+import { readBackup } from "./restore/apply.ts";
+import { readVerifiedFiles } from "./store/master-archives.ts";
+import { openingBy } from "./store/open-archive.ts";
+
+/** Ends a loop of links. */
+const mostLinks = 20;
+
+/** Follows the archive's symbolic links, at any level of the path. */
+function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, left = mostLinks): string {
+  const names = path.split("/");
+  for (let depth = 2; depth <= names.length && left > 0; depth += 1) {
+    const link = names.slice(0, depth).join("/");
+    const { type, target = "" } = entries.get(link) ?? {};
+    if (type === "symlink")
+      return resolveLinks(posix.resolve(posix.dirname(link), target, ...names.slice(depth)), entries, left - 1);
+  }
+  return path;
+}
+
+/** @throws Refusal if the archive is altered or cannot be decrypted */
+export async function readArchivedContents(
+  wanted: ItemFiles,
+  { archive, paths }: NonNullable<ProfileQuery["restored"]>,
+  settings: Settings,
+): Promise<FileContents> {
+  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
+  const isRestored = (path: string): boolean =>
+    ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsBeyond(paths, [path]).length === 0;
+  const sourcesOf = (some: readonly string[]): Record<string, string> =>
+    Object.fromEntries(
+      some
+        .map((path) => [path, resolveLinks(posix.normalize(path), entries)] as const)
+        .filter(([, to]) => isRestored(to)),
+    );
+  const [certificates, secrets] = [sourcesOf(wanted.certificates), sourcesOf(wanted.secrets)];
+  const files = await readVerifiedFiles(backup, Object.values({ ...certificates, ...secrets }), settings);
+  const contents = new Map(files.map(({ entry, bytes }) => [`/${entry.path}`, bytes]));
+  const bytesOf = (source: string): Buffer => contents.get(source) ?? Buffer.alloc(0);
+  return {
+    certificates: mapValues(certificates, (source) => summarizeCertificates(bytesOf(source).toString("latin1"))),
+    hashes: mapValues(secrets, (source) => hashOfSecret(bytesOf(source))),
+  };
+}

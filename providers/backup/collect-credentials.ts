@@ -1,0 +1,162 @@
+/** Which credentials a retired master lacks, and their contents in its newest whole archive. */
+import { join } from "node:path";
+import {
+  credentialMatcher,
+  hasSearchedContent,
+  isHomeKubeconfig,
+  isRestorable,
+  isSearchedPath,
+  largestCredential,
+  largestSearchedFile,
+} from "../cluster/credentials/paths.ts";
+import { missingFilesScript, parseChosen, usableHomesScript } from "../cluster/credentials/restore-scripts.ts";
+import { destroyableCredentials } from "../cluster/credentials/table.ts";
+import { type FileFacts, type Unknown, fileFromBytes } from "../cluster/host/facts.ts";
+import type { ArchivedCredentials } from "../cluster/master/return-facts.ts";
+import { masterPaths } from "../cluster/paths.ts";
+import type { ProbeContext } from "../engine/lifecycle/probes.ts";
+import type { ReturningMaster } from "../engine/model/change-hosts.ts";
+import type { Settings } from "../formats/settings.ts";
+import { sh } from "../formats/text/quote.ts";
+import { messageOf } from "../formats/text/refusal.ts";
+import { type RemoteHost, askHost } from "../remote/host/host.ts";
+import { lookAtFiles, readBackup } from "./restore/apply.ts";
+import { type FileDifference, compareFiles } from "./restore/compare.ts";
+import { type ArchivedFile, archivesOfMaster, readVerifiedFiles } from "./store/master-archives.ts";
+import { openingBy } from "./store/open-archive.ts";
+
+/** Without one of these no API starts; the rest is put back where an archive has it. */
+const essentials = [
+  masterPaths.masterConfig,
+  ...["master.server.key", "master.etcd-client.key", "openshift-master.kubeconfig"].map(
+    (file) => `/etc/origin/master/${file}`,
+  ),
+];
+
+/**
+ * Undefined where it lacks nothing that it needs or that can be had. Never throws.
+ * @param root in front of every path, for tests
+ */
+export async function lookAtCredentials(
+  session: ProbeContext,
+  name: string,
+  { address, machine, roles }: ReturningMaster,
+  root = "",
+): Promise<ArchivedCredentials | Unknown | undefined> {
+  const host = session.host(name, address);
+  const table = destroyableCredentials(name, session.settings.backup.directory);
+  const isListed = credentialMatcher(table);
+  // a registry login is archived under its real path, which differs if /root or /var/lib/origin is a link
+  const isNamed = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
+  const folder = join(session.archive, name);
+  const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
+  const needed = [...essentials, ...(roles.includes("etcd") ? ["/etc/etcd/peer.key", "/etc/etcd/server.key"] : [])];
+  const candidates = [...new Set([...needed, ...archives.flatMap(({ listed }) => listed)])].filter(
+    (path) => (isNamed(path) || isSearchedPath(table, path)) && !/[\0-\x1f\ufffd]/.test(path),
+  );
+  const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
+  const missing = await askToChoose(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
+  if (typeof missing === "string") return { unknown: `its credentials could not be listed (${missing})` };
+  let flaw = `no archive of this machine in ${folder} has them`;
+  for (const { archive, listed } of archives) {
+    const paths = listed.filter((path) => missing.includes(path));
+    if (paths.length === 0) break;
+    try {
+      const files = await readCredentials(archive, paths, isNamed, session.settings);
+      const restorable = await planRestore(host, archive, files, root);
+      if (restorable.paths.length === 0) break;
+      return restorable;
+    } catch (error) {
+      flaw = messageOf(error);
+    }
+  }
+  const unusable = await absentAmong(host, needed, root);
+  return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${flaw}` };
+}
+
+/** @throws RemoteError; Error if the answer is incomplete */
+async function askToChoose<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
+  const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
+  const chosen = parseChosen((await host.ask(script, options)).stdout, items);
+  if (chosen === undefined) throw new Error("no whole answer");
+  return chosen;
+}
+
+/** Of the files that the table does not list by name, only those that the content search may have found. */
+async function readCredentials(
+  archive: string,
+  paths: readonly string[],
+  isNamed: (path: string) => boolean,
+  settings: Settings,
+): Promise<ArchivedFile[]> {
+  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
+  const wanted = paths.filter((path) => {
+    const entry = entries.get(path);
+    const { size = Infinity } = (entry?.type === "link" ? entries.get(`/${entry.target ?? ""}`) : entry) ?? {};
+    return isRestorable(path, size) && (isNamed(path) || size <= largestSearchedFile);
+  });
+  const files = await readVerifiedFiles(backup, wanted, settings, largestCredential);
+  return files.filter(({ entry, bytes }) => isNamed(`/${entry.path}`) || hasSearchedContent(bytes.toString("latin1")));
+}
+
+export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
+
+/** @throws Refusal if a file of the cluster cannot be restored in its place */
+async function planRestore(
+  host: RemoteHost,
+  archive: string,
+  files: readonly ArchivedFile[],
+  root: string,
+): Promise<ArchivedCredentials> {
+  const own = files.filter((file) => !belongsInHome(file));
+  if (own.length > 0) await placeOnHost(host, own, root);
+  const inHomes = files.filter(belongsInHome).map(({ entry }) => entry);
+  const usable = inHomes.length === 0 ? [] : await askToChoose(host, usableHomesScript(inHomes, root), inHomes);
+  const factsOf = (path: string): FileFacts | undefined => {
+    const file = own.find(({ entry }) => `/${entry.path}` === path);
+    return file && fileFromBytes(path, file.bytes);
+  };
+  return {
+    archive,
+    paths: [...own.map(({ entry }) => entry), ...usable].map(({ path }) => `/${path}`),
+    skipped: inHomes.filter((entry) => !usable.includes(entry)).map(({ path }) => `/${path}`),
+    masterConfig: factsOf(masterPaths.masterConfig),
+    masterEnv: factsOf(masterPaths.masterEnv),
+  };
+}
+
+/**
+ * Where the files belong on the host, and what is there now. On Atomic Host, /root and /home are links into /var. Only
+ * such links directly in `/` are followed, since only root can create them.
+ * @param root in front of every path, for tests
+ * @throws Refusal if a file cannot be restored there
+ */
+export async function placeOnHost(
+  host: RemoteHost,
+  archived: readonly ArchivedFile[],
+  root = "",
+): Promise<{ machineId: string; files: ArchivedFile[]; differences: FileDifference[] }> {
+  const topOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
+  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archived.map(topOf))]}; do
+  [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
+done`;
+  const { stdout } = await host.ask(script, { what: "resolving links in /", deadline: 30, limit: 65_536 });
+  const links = stdout.replaceAll(` ${root}/`, " /").matchAll(/^(\w+) \/(\w[\w-]*(?:\/\w[\w-]*)*)$/gm);
+  const targets = new Map([...links].map(([, top, target]) => [top, target]));
+  const files = archived.map((file) => {
+    const top = topOf(file);
+    return { ...file, entry: { ...file.entry, path: (targets.get(top) ?? top) + file.entry.path.slice(top.length) } };
+  });
+  const entries = files.map(({ entry }) => entry);
+  const { machineId, seen } = await lookAtFiles(host, entries, root);
+  return { machineId, files, differences: compareFiles(entries, seen) };
+}
+
+/** A link to a file serves as well as the file. */
+async function absentAmong(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
+  const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
+  const options = { what: "looking for the credentials that it needs", deadline: 30 };
+  const present = await askHost(host, script, options, (stdout) => stdout.split("\n"));
+  return paths.filter((path) => !Array.isArray(present) || !present.includes(path));
+}

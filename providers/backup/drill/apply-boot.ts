@@ -1,0 +1,186 @@
+/** Boots a member of etcd and a master's API from their backups, in the closed room, and counts what the API serves. */
+import { freemem } from "node:os";
+import { lastWordsIn } from "../../cluster/master/crash-log.ts";
+import { sumOf } from "../../formats/collections.ts";
+import { parseCount } from "../../formats/etcd/etcdctl-output.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { waitSeconds } from "../../remote/machine/clock.ts";
+import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
+import type { FoundPrograms } from "./apply-programs.ts";
+import { type Sandbox, type SandboxCommand, inSandbox } from "./apply-sandbox.ts";
+import {
+  apiStartScript,
+  etcdStartScript,
+  memoryUsedScript,
+  namesScript,
+  programTrialScript,
+  publishedAuthoritiesScript,
+  snapshotRestoreScript,
+  startExitCodes,
+  unpackScript,
+  withPrograms,
+} from "./boot-scripts.ts";
+import { type MasterBoot, type MemberBoot, networkOfBoot } from "./boot-settings.ts";
+import { requireSnapshotOf } from "./certificates.ts";
+import { type OpenedArchive, type ProvedBackup, openProvedBackup } from "./collect-set.ts";
+import { type CountedObjects, countingSeconds, objectsProbe, parseObjects, unreadKinds } from "./objects.ts";
+import { drillProgramNames } from "./programs.ts";
+
+export interface BootOrder {
+  readonly master: MasterBoot & OpenedArchive;
+  readonly member: MemberBoot & OpenedArchive;
+  /** By which the master asks the member. */
+  readonly memberUrl: string;
+  readonly snapshot: ProvedBackup;
+  readonly programs: FoundPrograms;
+  readonly opening: DecryptionOptions;
+  /** What the cluster has today, if it answers. */
+  readonly today: Promise<CountedObjects | undefined>;
+  readonly say: (text: string) => void;
+}
+
+export interface BootResult {
+  /** From the first file that was unpacked until the API was ready. */
+  readonly seconds: number;
+  readonly revision: string;
+  readonly objects: CountedObjects;
+  /** Bytes of the room's processes at their greatest, and of its files. */
+  readonly memory: number;
+  /** What `openshift` and `etcd` call themselves. */
+  readonly versions: string[];
+}
+
+const mebibyte = 2 ** 20;
+
+/** @throws Refusal with the cause when the backups do not boot, or this machine cannot try */
+export function bootBackups(order: BootOrder): Promise<BootResult> {
+  const { master, member, memberUrl, snapshot, programs } = order;
+  const files = master.unpacked + member.unpacked + 2 * snapshot.bytes;
+  requireMemory(files + 768 * mebibyte);
+  const { addresses, hosts } = networkOfBoot(master, member, memberUrl);
+  // etcd sets 128 MiB aside for its log
+  return inSandbox({ bytes: files + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
+    const versions = await tryPrograms(sandbox, programs);
+    const started = performance.now();
+    await unpackArchives(sandbox, order, hosts);
+    const revision = await restoreEtcd(sandbox, order);
+    order.say(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
+    await startProgram(sandbox, `the API of ${master.backup.host}`, secondsFor(300, snapshot), (limit) =>
+      apiStartScript(master, limit),
+    );
+    const seconds = Math.round((performance.now() - started) / 100) / 10;
+    order.say(`the API is ready after ${seconds} s; reading its objects`);
+    const objects = await readObjects(sandbox, order);
+    const used = await requireDone(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
+    const memory = 1024 * sumOf(used.match(/-?\d{1,12}/g) ?? [], Number);
+    return { seconds, revision, objects, memory, versions };
+  });
+}
+
+function requireMemory(need: number): void {
+  const free = Math.min(freemem(), process.constrainedMemory() || Infinity);
+  if (free < need)
+    throw new Refusal(
+      "drill-impossible",
+      `this backup cannot be booted here: ${Math.floor(free / mebibyte)} MiB of memory are free, and it takes at least ${Math.ceil(need / mebibyte)}; free some, or use another machine`,
+    );
+}
+
+/** So many seconds, and one more for each 5 MiB of the file. */
+const secondsFor = (least: number, { bytes }: ProvedBackup): number => least + Math.ceil(bytes / (5 * mebibyte));
+
+/** @returns its output @throws Refusal with its last words */
+async function requireDone(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
+  const { code, output } = await sandbox(script, command);
+  if (code === 0) return output;
+  throw new Refusal("drill-failed", `${command.what} failed: ${lastWordsIn(output) || `exit ${code}`}`);
+}
+
+async function tryPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise<string[]> {
+  const versions: string[] = [];
+  for (const name of drillProgramNames) {
+    const { code, output } = await sandbox(programTrialScript(name), { what: `trying ${name}`, deadline: 120 });
+    if (code !== 0)
+      throw new Refusal(
+        "drill-impossible",
+        `${name} does not run on this machine (${lastWordsIn(output) || `exit ${code}`}); the programs are from ${from}: install the libraries that it names, or name other programs with --programs or backup.programs`,
+      );
+    if (name === "openshift" || name === "etcd")
+      versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
+  }
+  return versions;
+}
+
+async function unpackArchives(sandbox: Sandbox, { master, member, opening }: BootOrder, hosts: string): Promise<void> {
+  const unpack = async (backup: ProvedBackup, replaces?: readonly string[]): Promise<string> =>
+    requireDone(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
+      what: `unpacking ${backup.archive}`,
+      deadline: secondsFor(120, backup),
+      data: await openProvedBackup(backup, opening),
+    });
+  await unpack(master.backup);
+  await unpack(member.backup, ["/etc/etcd"]);
+  await requireDone(sandbox, namesScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
+}
+
+/** @returns its revision */
+async function restoreEtcd(sandbox: Sandbox, order: BootOrder): Promise<string> {
+  const { master, member, memberUrl, snapshot } = order;
+  const deadline = secondsFor(120, snapshot);
+  const data = await openProvedBackup(snapshot, order.opening);
+  await requireDone(sandbox, snapshotRestoreScript(member, snapshot.bytes), {
+    what: `restoring ${snapshot.archive}`,
+    deadline,
+    data,
+  });
+  const { revision, count } = parseCount(
+    await startProgram(sandbox, `the etcd of ${member.backup.host}`, deadline, (limit) =>
+      etcdStartScript(master, member, memberUrl, limit),
+    ),
+  );
+  if (count === 0)
+    throw new Refusal(
+      "backup-foreign",
+      `${snapshot.archive} is a snapshot of another cluster, or of an empty etcd: it has no key below ${escapeControls(master.prefix)}, where ${master.backup.host} keeps its objects; see which etcd ${snapshot.host} runs`,
+    );
+  const command = { what: "reading the authorities in the snapshot", deadline };
+  requireSnapshotOf(
+    master,
+    await requireDone(sandbox, publishedAuthoritiesScript(master, memberUrl), command),
+    snapshot.archive,
+  );
+  return revision;
+}
+
+/** @returns its first answer @throws Refusal with its last words */
+async function startProgram(
+  sandbox: Sandbox,
+  who: string,
+  seconds: number,
+  script: (seconds: number) => string,
+): Promise<string> {
+  const { code, output } = await sandbox(script(seconds), { what: `starting ${who}`, deadline: seconds + 120 });
+  if (code === 0) return output;
+  const how = code === startExitCodes.late ? `is not ready after ${seconds} s` : "does not start";
+  throw new Refusal("drill-failed", `${who} ${how} from its backup: ${lastWordsIn(output) || "it says nothing"}`);
+}
+
+/** An API is ready a moment before it serves the groups of OpenShift. */
+const readingAttempts = 3;
+
+async function readObjects(sandbox: Sandbox, { master, today }: BootOrder): Promise<CountedObjects> {
+  const what = `reading the objects from the API of ${master.backup.host}`;
+  for (let attempt = 1; ; attempt += 1) {
+    const { output } = await sandbox(withPrograms(objectsProbe(master.server)), { what, deadline: countingSeconds });
+    const objects = parseObjects(output);
+    const unread = "unreachable" in objects ? [`anything (${objects.unreachable})`] : unreadKinds(objects, await today);
+    if (unread.length === 0 && "counts" in objects) return objects;
+    if (attempt === readingAttempts)
+      throw new Refusal(
+        "drill-failed",
+        `the API of ${master.backup.host} starts from its backup, and cannot read ${firstOfList(unread, 3)}`,
+      );
+    await waitSeconds(5);
+  }
+}

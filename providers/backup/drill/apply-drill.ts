@@ -1,0 +1,169 @@
+/** A drill: chooses a set of backups, proves it, boots it, and compares it with the cluster of today. */
+import { existsSync, lstatSync } from "node:fs";
+import { type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
+import type { DecryptionOptions } from "../store/open-archive.ts";
+import { storedBackups } from "../store/stored-sets.ts";
+import { type BootOrder, bootBackups } from "./apply-boot.ts";
+import { type ProgramSources, programsInFolder, programsOfCluster } from "./apply-programs.ts";
+import { masterBootOf, memberBootOf, urlOfMember } from "./boot-settings.ts";
+import { requireAuthorities } from "./certificates.ts";
+import { keepDrill } from "./collect-last-drills.ts";
+import { type ProvedBackup, openForBoot, proveBackup } from "./collect-set.ts";
+import { type CountedObjects, countingSeconds, objectsProbe, parseObjects } from "./objects.ts";
+import { type BootedSet, type DrillReport, certificateEndsOf, drillSummaryOf, lacksOf } from "./report.ts";
+
+export interface DrillOrder extends ProgramSources {
+  /** By default the newest complete one. */
+  readonly set?: string | undefined;
+  /** Whose API is booted; by default that of the snapshot's host, or else the first. */
+  readonly master?: string | undefined;
+  /** A folder of programs, in place of the hosts' own. */
+  readonly programs?: string | undefined;
+  readonly opening: DecryptionOptions;
+  readonly warn: (text: string) => void;
+}
+
+export interface DrillOutcome {
+  readonly report: DrillReport;
+  /** Why it did not pass; it leads to the place in the manual. */
+  readonly code?: RefusalCode;
+}
+
+/** Refusals that say nothing about the backups: the drill could not be tried. */
+const notTried: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
+
+/**
+ * Only reads on the hosts. Its result is kept for the doctor.
+ * @returns a report that says "failed" when the backups are at fault, and "not tried" for any other cause
+ */
+export async function drillBackups(order: DrillOrder): Promise<DrillOutcome> {
+  const outcome = await chooseAndBoot(order);
+  // A mistyped name says nothing about the nightly drill.
+  const isMistyped = outcome.code === "no-backup" && (order.set ?? order.master) !== undefined;
+  // Backups on a read-only medium are booted all the same.
+  if (!isMistyped && existsSync(order.archive))
+    await keepDrill(order.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
+      order.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
+    );
+  return outcome;
+}
+
+async function chooseAndBoot(order: DrillOrder): Promise<DrillOutcome> {
+  let chosen: { set: BackupSet; passedOver: string[] } | undefined;
+  const proved: ProvedBackup[] = [];
+  const report = (outcome: Pick<DrillReport, "result" | "cause" | "booted">): DrillReport => ({
+    format: 1,
+    made: new Date().toISOString(),
+    set: chosen?.set.name ?? "",
+    ...outcome,
+    passedOver: chosen?.passedOver ?? [],
+    files: proved.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
+  });
+  try {
+    chosen = chooseBackupSet(backupSetsOf(await storedBackups(order.archive), Date.now()), order.archive, order.set);
+    const { set } = chosen;
+    order.say(`verifying the ${set.files.length} files of the set ${set.name}`);
+    for (const file of set.files) proved.push(await proveBackup(file));
+    return { report: report({ result: "passed", booted: await bootSet(order, set, proved) }) };
+  } catch (error) {
+    const removed = chosen?.set.files.find(
+      ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
+    );
+    if (removed !== undefined) {
+      const cause = `${removed.archive} was removed during the drill, perhaps by a newer backup: run the drill again`;
+      return { report: report({ result: "not tried", cause }), code: "no-backup" };
+    }
+    if (!(error instanceof Refusal)) throw error;
+    const result = notTried.includes(error.code) ? "not tried" : "failed";
+    return { report: report({ result, cause: error.message }), code: error.code };
+  }
+}
+
+async function bootSet(order: DrillOrder, set: BackupSet, proved: readonly ProvedBackup[]): Promise<BootedSet> {
+  const { opening, say } = order;
+  const chosen = await chooseHosts(order, set, proved);
+  const { master, member, snapshot } = chosen;
+  requireAuthorities(master, member, Date.now());
+  const programs = await (order.programs === undefined ? programsOfCluster(order) : programsInFolder(order.programs));
+  const asked = objectsOfToday(order.hosts.master);
+  say(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
+  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, say, today: asked.then(ifReachable) });
+  const today = await asked;
+  if (isReachable(today) && today.cluster !== objects.cluster)
+    throw new Refusal(
+      "backup-foreign",
+      `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${today.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
+    );
+  const serials = proved.flatMap((file) => Object.keys(file.serials));
+  const declared = order.hosts.master.map(({ name }) => name);
+  return {
+    master: master.backup.host,
+    member: member.backup.host,
+    takenAt: snapshot.takenAt,
+    ...boot,
+    programsFrom: programs.from,
+    objects: Object.entries(objects.counts).map(([kind, backup]) => ({
+      kind,
+      backup,
+      today: ifReachable(today)?.counts[kind],
+    })),
+    ...(isReachable(today) ? {} : { todayUnknown: today.unreachable }),
+    certificates: certificateEndsOf(master.files, member.files),
+    lacks: lacksOf({ master: master.files, listed: master.backup, set, serials, declared }),
+  };
+}
+
+/** The master to boot, and a member that it asks: its own, or else the snapshot's, or else any. */
+async function chooseHosts(
+  { master: named, opening }: DrillOrder,
+  set: BackupSet,
+  proved: readonly ProvedBackup[],
+): Promise<Pick<BootOrder, "master" | "member" | "memberUrl" | "snapshot">> {
+  const ofKind = (wanted: ProvedBackup["kind"], ...first: readonly (string | undefined)[]): ProvedBackup[] => {
+    const rank = ({ host }: ProvedBackup): number => [...first, host].indexOf(host);
+    return proved.filter(({ kind }) => kind === wanted).sort((a, b) => rank(a) - rank(b));
+  };
+  const [snapshot] = ofKind("etcd-snapshot");
+  const masters = ofKind("master", snapshot?.host);
+  const backup = masters.find(({ host }) => named === undefined || host === named);
+  if (snapshot === undefined || backup === undefined)
+    throw new Refusal(
+      "no-backup",
+      `the set ${set.name} has no archive of ${escapeControls(named ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
+    );
+  const opened = await openForBoot(backup, opening);
+  const master = { ...opened, ...masterBootOf(opened.files) };
+  const members = ofKind("etcd-config", backup.host, snapshot.host);
+  for (const candidate of members) {
+    const archive = await openForBoot(candidate, opening);
+    const isInPod =
+      candidate.host === backup.host
+        ? opened.files.read(`${masterPaths.pods}/etcd.yaml`) !== undefined
+        : masters.some(({ host }) => host === candidate.host);
+    const member = { ...archive, ...memberBootOf(archive.files, isInPod ? "shell" : "systemd") };
+    const memberUrl = urlOfMember(master, member);
+    if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
+  }
+  throw new Refusal(
+    "backup-foreign",
+    `${backup.host} and the members of this set are of different clusters: its etcdClientInfo.urls are ${master.etcd.urls.join(", ")}, and none is of ${members.map(({ host }) => host).join(", ")}; declare the hosts of its etcd, and take a fresh backup`,
+  );
+}
+
+/** From the first master that answers. Never throws. */
+async function objectsOfToday(masters: readonly RemoteHost[]): Promise<CountedObjects | Unreachable> {
+  let first: Unreachable | undefined;
+  for (const host of masters) {
+    const options = { what: "counting the cluster's objects", deadline: countingSeconds };
+    const objects = await askHost(host, objectsProbe(), options, parseObjects);
+    if (isReachable(objects)) return objects;
+    first ??= objects;
+  }
+  return first ?? { unreachable: "no master is declared" };
+}

@@ -1,0 +1,151 @@
+/** Opens the closed room of a drill, and runs commands in it, one at a time. */
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import type { Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { signalGroup, thisMachine } from "../../remote/machine/local-host.ts";
+import {
+  type SandboxLayout,
+  mostSandboxOutput,
+  opennessProbe,
+  sandboxNamespaces,
+  sandboxPath,
+  sandboxScript,
+  sandboxTools,
+} from "./sandbox-script.ts";
+
+export interface SandboxAnswer {
+  readonly code: number;
+  /** The end of both its outputs. */
+  readonly output: string;
+}
+
+export interface SandboxCommand {
+  /** As a participle, for messages. */
+  readonly what: string;
+  /** Seconds; then the room is ended. */
+  readonly deadline: number;
+  /** Bytes that the script reads from descriptor 4, all of them. */
+  readonly data?: Readable;
+}
+
+export type Sandbox = (script: string, command: SandboxCommand) => Promise<SandboxAnswer>;
+
+/** Seconds for building the room, and for its end. */
+const roomSeconds = 60;
+
+/**
+ * Does the work in a room that is proved to be closed. On return nothing of it is left; nor if this process is killed.
+ * @throws Refusal when this machine cannot close it off; what the work throws
+ */
+export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbox) => Promise<T>): Promise<T> {
+  await requireTools();
+  const room = new SandboxProcess(layout);
+  try {
+    await room.opened();
+    const { output } = await room.ask(opennessProbe, { what: "proving that it is closed", deadline: roomSeconds });
+    if (output !== "") throw notClosedOff(output);
+    return await work((script, command) => room.ask(script, command));
+  } finally {
+    await room.close();
+  }
+}
+
+async function requireTools(): Promise<void> {
+  const script = sh`PATH=${sandboxPath}; for tool in ${sandboxTools}; do command -v "$tool" >/dev/null || echo "$tool"; done`;
+  const missing = lastLines((await thisMachine.ask(script, { what: "looking for tools", deadline: 60 })).stdout, 20);
+  if (missing.length > 0)
+    throw new Refusal(
+      "drill-impossible",
+      `no backup can be booted on this machine, which lacks ${missing.join(", ")}: install util-linux, iproute, tar, gzip and bash`,
+    );
+}
+
+const notClosedOff = (said: string): Refusal =>
+  new Refusal(
+    "drill-impossible",
+    `no backup can be booted on this machine, which does not let this user close one off in namespaces (${escapeControls(lastLines(said, 2).join(" / "))}): ` +
+      "allow user namespaces (sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone or kernel.apparmor_restrict_unprivileged_userns; in a container, its seccomp profile), or use another machine",
+  );
+
+class SandboxProcess {
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #commands: Writable;
+  readonly #data: Writable;
+  readonly #answers: AsyncIterator<string, undefined>;
+  readonly #ended: Promise<unknown>;
+  #said = "";
+
+  constructor(layout: SandboxLayout) {
+    const words = [...sandboxNamespaces, "sh", "-c", sandboxScript(layout)];
+    const env = { PATH: sandboxPath, LC_ALL: "C", HOME: "/tmp" };
+    this.#child = spawn("unshare", words, { env, cwd: "/", detached: true, stdio: Array<"pipe">(5).fill("pipe") });
+    const { stdin, stdout, stderr, stdio } = this.#child;
+    [this.#commands, this.#data] = [stdio[3] as Writable, stdio[4] as Writable];
+    // when the room ends, its missing answer tells
+    for (const stream of [stdin, this.#commands, this.#data]) stream.on("error", () => undefined);
+    stderr.setEncoding("utf8").on("data", (text: string) => (this.#said = (this.#said + text).slice(-4096)));
+    this.#answers = boundedLines(stdout);
+    this.#ended = new Promise((resolve) => {
+      this.#child.once("close", resolve).once("error", (error) => resolve((this.#said = error.message)));
+    });
+  }
+
+  /** @throws Refusal with what the tools said */
+  async opened(): Promise<void> {
+    if ((await this.#answer(roomSeconds)) !== undefined) return;
+    await this.close();
+    throw notClosedOff(this.#said || "no answer");
+  }
+
+  /** @throws Refusal when no answer comes in time, or the data cannot be read */
+  async ask(script: string, { what, deadline, data }: SandboxCommand): Promise<SandboxAnswer> {
+    const started = Date.now();
+    let unread: unknown;
+    this.#commands.write(`${Buffer.from(script).toString("base64")}\n`);
+    if (data !== undefined)
+      pipeline(data, this.#data, { end: false }).catch((error: unknown) => {
+        unread = error;
+        this.#kill();
+      });
+    const answer = await this.#answer(deadline);
+    if (answer !== undefined) return answer;
+    const late = Date.now() - started >= deadline * 1000;
+    const why = late
+      ? `it took more than ${deadline} s`
+      : "the drill's processes were ended; is this machine out of memory?";
+    throw new Refusal("drill-failed", `${what} failed: ${unread === undefined ? why : messageOf(unread)}`);
+  }
+
+  async #answer(deadline: number): Promise<SandboxAnswer | undefined> {
+    const timer = setTimeout(() => this.#kill(), deadline * 1000);
+    const { value } = await this.#answers.next().catch(() => ({ value: undefined }));
+    clearTimeout(timer);
+    const [code, output = ""] = value?.split(" ") ?? [];
+    return code === undefined ? undefined : { code: Number(code), output: Buffer.from(output, "base64").toString() };
+  }
+
+  #kill(): void {
+    signalGroup(this.#child, "SIGKILL");
+  }
+
+  /** The kernel ends all processes of the room with its first one. */
+  async close(): Promise<void> {
+    const timer = setTimeout(() => this.#kill(), roomSeconds * 1000);
+    for (const stream of [this.#child.stdin, this.#child.stdout, this.#commands, this.#data]) stream.destroy();
+    await this.#ended;
+    clearTimeout(timer);
+  }
+}
+
+/** Ends at a line that is longer than any answer. */
+async function* boundedLines(source: Readable): AsyncGenerator<string, undefined> {
+  let rest = "";
+  for await (const text of source.setEncoding("latin1") as AsyncIterable<string>) {
+    const lines = (rest + text).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+    if (rest.length > 2 * mostSandboxOutput) return;
+  }
+}

@@ -1,0 +1,112 @@
+/** What is run in the closed room, in this order. Each script that starts a program ends when that answers or is dead. */
+import { isInVolumeFolder, masterPaths, volumeFolderName } from "../../cluster/paths.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { sh } from "../../formats/text/quote.ts";
+import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
+import type { DrillProgram } from "./programs.ts";
+import { lentPaths } from "./sandbox-script.ts";
+
+/** Folders that the room has of this machine. They stay packed, as do the pods' volumes in archives before 0.13.0. */
+const lentFolders = lentPaths.map((path) => path.slice(1));
+
+export const isUnpackedForBoot = (path: string): boolean =>
+  !isInVolumeFolder(path) && !lentFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
+
+export const withPrograms = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
+
+const versionCommands: Readonly<Record<DrillProgram, string>> = {
+  openshift: "openshift version",
+  oc: "oc --help",
+  etcd: "etcd --version",
+  etcdctl: "ETCDCTL_API=3 etcdctl version",
+};
+
+/** Fails if the program cannot run on this machine. */
+export const programTrialScript = (name: DrillProgram): string => withPrograms(versionCommands[name]);
+
+/** Unpacks the archive that comes on descriptor 4. @param replaces a folder that is removed first */
+export const unpackScript = (bytes: number, compressed: boolean, replaces: readonly string[] = []): string =>
+  sh`rm -rf -- ${replaces}
+head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${lentFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
+# their owner is not root here
+find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
+
+/** Names are looked up in this /etc/hosts alone; the API's own name server reads resolv.conf when it starts. */
+export const namesScript = (hosts: string): string => sh`cd /etc && rm -f hosts nsswitch.conf passwd resolv.conf &&
+printf %s ${hosts} >hosts && echo 'hosts: files' >nsswitch.conf && echo 'nameserver 127.0.0.1' >resolv.conf &&
+echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
+
+const dataFolder = "/drill/etcd";
+
+/** The member's own settings, for a new cluster of one. */
+function settingsAlone({ settings }: MemberBoot): Record<string, string> {
+  const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
+  return {
+    ...filterKeys(settings, (key) => !/^ETCD_(?:WAL_DIR|DISCOVERY.*|FORCE_NEW_CLUSTER)$/.test(key)),
+    ETCD_DATA_DIR: dataFolder,
+    ETCD_INITIAL_CLUSTER: peers
+      .split(",")
+      .map((peer) => `${name}=${peer}`)
+      .join(","),
+  };
+}
+
+/** Restores the snapshot that comes on descriptor 4. */
+export function snapshotRestoreScript(member: MemberBoot, bytes: number): string {
+  const {
+    ETCD_NAME: name = "",
+    ETCD_INITIAL_CLUSTER: cluster = "",
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "",
+  } = settingsAlone(member);
+  return withPrograms(sh`head -c ${bytes} <&4 >/drill/snapshot.db &&
+ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${dataFolder} ${[`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${peers}`]} &&
+rm /drill/snapshot.db`);
+}
+
+/** Exit statuses of a script that starts a program. */
+export const startExitCodes = { ended: 3, late: 4 } as const;
+
+/**
+ * Prints the answer to `question`; or else the end of the program's log, and after a time-out what the question got last.
+ * @param pause seconds between two questions
+ */
+const startedUntil = (name: string, start: string, question: string, seconds: number, pause: number): string =>
+  withPrograms(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
+end=$(($(date +%s) + ${seconds}))
+until ${question} >/drill/answer 2>/drill/asked; do
+  [ ! -e /drill/${name}.ended ] || { tail -n 20 /drill/${name}.log; exit ${startExitCodes.ended}; }
+  [ "$(date +%s)" -lt "$end" ] || { tail -n 18 /drill/${name}.log; tail -n 2 /drill/asked; exit ${startExitCodes.late}; }
+  sleep ${pause}
+done
+cat /drill/answer`);
+
+/** etcdctl with the certificate that the API shows to etcd. */
+const etcdctlAsApi = ({ etcd }: MasterBoot, url: string): string =>
+  sh`ETCDCTL_API=3 etcdctl --cacert ${etcd.ca} --cert ${etcd.certFile} --key ${etcd.keyFile} --endpoints ${url} --dial-timeout 2s --command-timeout 60s`;
+
+/** Prints the revision and the number of Kubernetes' keys, as `parseCount` reads them. */
+export const etcdStartScript = (master: MasterBoot, member: MemberBoot, url: string, seconds: number): string =>
+  startedUntil(
+    "etcd",
+    sh`exec env ${Object.entries(settingsAlone(member)).map(([key, value]) => `${key}=${value}`)} etcd`,
+    `${etcdctlAsApi(master, url)} ${sh`get ${master.prefix} --prefix --keys-only --limit=1 -w json`}`,
+    seconds,
+    0.2,
+  );
+
+/** Prints the ConfigMap in which the APIs publish their authorities. The booted API will write it anew. */
+export const publishedAuthoritiesScript = (master: MasterBoot, url: string): string =>
+  withPrograms(
+    `${etcdctlAsApi(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
+  );
+
+/** Starts the API as its static pod does. */
+export function apiStartScript({ server }: MasterBoot, seconds: number): string {
+  const start = `if [ -f ${masterPaths.masterEnv} ]; then set -a; . ${masterPaths.masterEnv}; fi
+exec /programs/openshift start master api --config=${masterPaths.masterConfig} --loglevel=1`;
+  const ready = sh`KUBECONFIG=${masterPaths.adminKubeconfig} oc ${`--server=${server}`} --request-timeout=5s get --raw /healthz/ready`;
+  return startedUntil("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
+}
+
+/** Prints KiB to be added up: each process at its greatest, less the room's files that it maps; and those files. */
+export const memoryUsedScript = String.raw`cat /proc/[0-9]*/status 2>/dev/null | sed -n 's/^VmHWM://p; s/^RssShmem:[^0-9]*/-/p'; df -k --output=used / | tail -n 1`;

@@ -1,0 +1,191 @@
+/** What a master's API and a member of etcd need around them to start, read from their own archived configuration. */
+import { YAMLParseError, parse } from "yaml";
+import { z } from "zod";
+import { certificatesOfFile } from "../../cluster/master/certificates.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { isIpLiteral } from "../../formats/addresses.ts";
+import { type ConfReader, etcdSettingsIn, hostAndPort } from "../../formats/etcd/conf.ts";
+import { isAddress } from "../../formats/settings.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal, refusedAt } from "../../formats/text/refusal.ts";
+import type { ArchivedFiles } from "./archived-files.ts";
+
+/** Paths are absolute. */
+export interface MasterBoot {
+  readonly files: ArchivedFiles;
+  /** The URL at which the API asks itself. */
+  readonly server: string;
+  /** Its own IP addresses, as far as the configuration names them. */
+  readonly addresses: readonly string[];
+  readonly serving: { readonly certFile: string; readonly keyFile: string; readonly clientCA: string };
+  readonly etcd: {
+    readonly urls: readonly string[];
+    readonly ca: string;
+    readonly certFile: string;
+    readonly keyFile: string;
+  };
+  /** Of Kubernetes' keys in etcd: `/kubernetes.io/`. */
+  readonly prefix: string;
+  /** PEM texts that admin.kubeconfig holds; empty where it has none. */
+  readonly admin: { readonly authority: string; readonly certificate: string };
+}
+
+export interface MemberBoot {
+  readonly files: ArchivedFiles;
+  /** The variables of its etcd.conf. */
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+const masterFolder = "/etc/origin/master";
+const inMasterFolder = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
+const url = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
+
+const masterConfigSchema = z.object({
+  servingInfo: z.object({
+    bindAddress: z.string().nullish(),
+    certFile: inMasterFolder,
+    keyFile: inMasterFolder,
+    clientCA: inMasterFolder,
+  }),
+  etcdClientInfo: z.object({
+    urls: z.array(url).min(1).max(50),
+    ca: inMasterFolder,
+    certFile: inMasterFolder,
+    keyFile: inMasterFolder,
+  }),
+  etcdStorageConfig: z.object({ kubernetesStoragePrefix: z.string().nullish() }).nullish(),
+  kubernetesMasterConfig: z.object({ masterIP: z.string().nullish() }).nullish(),
+  dnsConfig: z.object({ bindAddress: z.string().nullish() }).nullish(),
+  masterClients: z.object({ openshiftLoopbackKubeConfig: inMasterFolder }),
+});
+
+const pem = z
+  .string()
+  .default("")
+  .transform((data) => Buffer.from(data, "base64").toString("latin1"));
+const kubeconfigSchema = z.object({
+  "current-context": z.string(),
+  contexts: z.array(
+    z.object({ name: z.string(), context: z.object({ cluster: z.string(), user: z.string() }).partial() }),
+  ),
+  clusters: z.array(
+    z.object({ name: z.string(), cluster: z.object({ server: z.string(), "certificate-authority-data": pem }) }),
+  ),
+  users: z.array(z.object({ name: z.string(), user: z.object({ "client-certificate-data": pem }) })),
+});
+
+const unusable = ({ host }: ArchivedFiles, path: string, seen: string): Refusal =>
+  new Refusal(
+    "drill-failed",
+    `${host}: ${escapeControls(path)} in its archive ${seen}; look at that file on the host, and take a fresh backup`,
+  );
+
+function requiredText(files: ArchivedFiles, path: string): string {
+  const text = files.read(path);
+  if (text === undefined) throw unusable(files, path, "is missing, or larger than 1 MiB");
+  return text;
+}
+
+/** The messages have no value of the file: it holds secrets. */
+function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): T {
+  const text = requiredText(files, path);
+  let value: unknown;
+  try {
+    value = parse(text, { uniqueKeys: false, merge: true, logLevel: "error" });
+  } catch (error) {
+    const line = error instanceof YAMLParseError ? ` (line ${error.linePos?.[0].line ?? 1})` : "";
+    throw unusable(files, path, `is no YAML${line}`);
+  }
+  const { data, error } = schema.safeParse(value);
+  if (error === undefined) return data;
+  throw unusable(files, path, `has no usable ${error.issues[0]?.path.join(".") || "content"}`);
+}
+
+function currentContextOf(files: ArchivedFiles, path: string): { server: string } & MasterBoot["admin"] {
+  const config = readYaml(files, path, kubeconfigSchema);
+  const { context } = config.contexts.find(({ name }) => name === config["current-context"]) ?? {};
+  const { cluster } = config.clusters.find(({ name }) => name === context?.cluster) ?? {};
+  const { user } = config.users.find(({ name }) => name === context?.user) ?? {};
+  if (cluster === undefined || user === undefined || !url.safeParse(cluster.server).success)
+    throw unusable(files, path, "has no server and user in its current-context");
+  const authority = cluster["certificate-authority-data"];
+  return { server: cluster.server, authority, certificate: user["client-certificate-data"] };
+}
+
+const hostOfUrl = (text: string | null | undefined): string => hostAndPort(text ?? "")?.host ?? "";
+
+/** An address that an interface has to have: neither "any" nor one of the loopback's own. */
+const isOwnAddress = (host: string): boolean =>
+  isIpLiteral(host) && isAddress(host) && !/^(?:0\.0\.0\.0|127\..*|(?:0:){7}[01])$/.test(host);
+
+/** @throws Refusal that names the file and the key */
+export function masterBootOf(files: ArchivedFiles): MasterBoot {
+  const config = readYaml(files, masterPaths.masterConfig, masterConfigSchema);
+  const { server } = currentContextOf(files, config.masterClients.openshiftLoopbackKubeConfig);
+  const bound = [config.servingInfo.bindAddress, config.dnsConfig?.bindAddress, server].map(hostOfUrl);
+  const prefix = config.etcdStorageConfig?.kubernetesStoragePrefix || "kubernetes.io";
+  return {
+    files,
+    server,
+    addresses: [...bound, config.kubernetesMasterConfig?.masterIP ?? ""].filter(isOwnAddress),
+    serving: config.servingInfo,
+    etcd: config.etcdClientInfo,
+    prefix: `/${prefix.replace(/^\/|\/$/g, "")}/`,
+    admin: currentContextOf(files, masterPaths.adminKubeconfig),
+  };
+}
+
+/** @throws Refusal that names the file and the key */
+export function memberBootOf(files: ArchivedFiles, reader: ConfReader): MemberBoot {
+  const conf = requiredText(files, masterPaths.etcdConf);
+  const settings = refusedAt(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
+    etcdSettingsIn(conf, reader),
+  );
+  const missing = ["ETCD_NAME", "ETCD_LISTEN_CLIENT_URLS", "ETCD_INITIAL_ADVERTISE_PEER_URLS"].find(
+    (key) => !settings[key],
+  );
+  if (missing !== undefined) throw unusable(files, masterPaths.etcdConf, `does not set ${missing}`);
+  return { files, settings };
+}
+
+const hostsInSettings = ({ settings }: MemberBoot, keys: RegExp): string[] =>
+  Object.entries(settings).flatMap(([key, urls]) => (keys.test(key) ? urls.split(",").map(hostOfUrl) : []));
+
+const ownUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
+
+/** The URL by which the master asks this member: one with a name or address that its settings or its certificate have. */
+export function urlOfMember(master: MasterBoot, member: MemberBoot): string | undefined {
+  const own = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, ownUrlKeys)];
+  const [certificate] = certificatesOfFile(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
+  const { urls } = master.etcd;
+  return (
+    urls.find((candidate) => own.includes(hostOfUrl(candidate))) ??
+    urls.find((candidate) => certificate?.checkHost(hostOfUrl(candidate)) !== undefined)
+  );
+}
+
+/** Reserved, and without a route in the room: the other members are down, as they are when a restore begins. */
+const nowhere = "240.0.0.1";
+
+/** The addresses of the room, and its /etc/hosts. @param memberUrl as `urlOfMember` gave it */
+export function networkOfBoot(
+  master: MasterBoot,
+  member: MemberBoot,
+  memberUrl: string,
+): { addresses: string[]; hosts: string } {
+  const ofMember = [hostOfUrl(memberUrl), ...hostsInSettings(member, ownUrlKeys)];
+  const memberAddress = [...hostsInSettings(member, /^ETCD_LISTEN_CLIENT_URLS$/), ...ofMember].find(isOwnAddress);
+  const masterAddress = master.addresses[0];
+  // a later entry replaces an earlier one of its name
+  const byName = new Map([
+    ...master.etcd.urls.map((other) => [hostOfUrl(other), nowhere] as const),
+    [hostOfUrl(master.server), masterAddress ?? "127.0.0.1"],
+    ...ofMember.map((name) => [name, memberAddress ?? "127.0.0.1"] as const),
+    ["localhost", "127.0.0.1"],
+  ]);
+  const named = [...byName].filter(([name]) => isAddress(name) && !isIpLiteral(name));
+  return {
+    addresses: [...new Set([...master.addresses, ...ofMember.filter(isOwnAddress)])],
+    hosts: named.map(([name, address]) => `${address} ${name}\n`).join(""),
+  };
+}

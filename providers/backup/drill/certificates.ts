@@ -1,0 +1,108 @@
+/** Whether the certificates and keys of a set of backups belong together, and to its snapshot. */
+import { type X509Certificate, createPrivateKey } from "node:crypto";
+import { certificatesOfFile } from "../../cluster/master/certificates.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import type { ArchivedFiles } from "./archived-files.ts";
+import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
+
+/** A file of certificates; `all` is undefined where it was not read: the boot itself then tells. */
+interface CertificateFile {
+  readonly place: string;
+  readonly all: readonly X509Certificate[] | undefined;
+}
+
+/** Certificates of one file that are looked at. */
+const mostInBundle = 500;
+
+const placed = (host: string, path: string, text: string | undefined): CertificateFile => ({
+  place: `${escapeControls(path)} of ${host}`,
+  all: text === undefined ? undefined : certificatesOfFile(text).slice(0, mostInBundle),
+});
+const fileIn = (files: ArchivedFiles, path = ""): CertificateFile => placed(files.host, path, files.read(path));
+
+/** `openshift-signer@1543`. */
+const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
+
+const remedy = "mend it on that host, and take a fresh backup";
+
+/** @param now milliseconds since the epoch @throws Refusal that names both files, or the certificate that has ended */
+export function requireAuthorities(master: MasterBoot, { files, settings }: MemberBoot, now: number): void {
+  const own = master.files;
+  const inKubeconfig = (text: string): CertificateFile =>
+    placed(own.host, masterPaths.adminKubeconfig, text || undefined);
+  requireSigned(inKubeconfig(master.admin.certificate), fileIn(own, master.serving.clientCA), now);
+  requireSigned(fileIn(own, master.serving.certFile), inKubeconfig(master.admin.authority), now);
+  requireSigned(fileIn(files, settings["ETCD_CERT_FILE"]), fileIn(own, master.etcd.ca), now);
+  requireSigned(fileIn(own, master.etcd.certFile), fileIn(files, settings["ETCD_TRUSTED_CA_FILE"]), now);
+  requireKeyOf(own, "/etc/origin/master/ca.crt", "/etc/origin/master/ca.key");
+  requireKeyOf(files, "/etc/etcd/ca/ca.crt", "/etc/etcd/ca/ca.key");
+}
+
+function requireSigned(file: CertificateFile, trusted: CertificateFile, now: number): void {
+  if (file.all === undefined || trusted.all === undefined) return;
+  const empty = [file, trusted].find(({ all }) => all?.length === 0);
+  const [leaf] = file.all;
+  if (leaf === undefined || empty !== undefined)
+    throw new Refusal("backup-authority", `${(empty ?? file).place} holds no certificate: ${remedy}`);
+  // the certificates behind the first may be those of authorities in between
+  const chain = file.all.slice(0, 10);
+  const gap = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
+  const signers = trusted.all.filter((authority) =>
+    chain.slice(0, gap < 0 ? undefined : gap).some((link) => link.verify(authority.publicKey)),
+  );
+  if (signers.length === 0)
+    throw new Refusal(
+      "backup-authority",
+      `wrong certificate authority: ${file.place} is signed by a "${commonName(leaf.issuer)}" that is not in ${trusted.place}, which holds "${commonName(trusted.all[0]?.subject)}": ${remedy}`,
+    );
+  requireValid(file, [leaf], now);
+  requireValid(trusted, signers, now);
+}
+
+function requireValid({ place }: CertificateFile, any: readonly X509Certificate[], now: number): void {
+  const end = Math.max(...any.map(({ validTo }) => Date.parse(validTo)));
+  if (end < now)
+    throw new Refusal(
+      "backup-authority",
+      `the certificate in ${place} ended on ${new Date(end).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
+    );
+}
+
+function requireKeyOf(files: ArchivedFiles, certificatePath: string, keyPath: string): void {
+  const [{ place, all }, key] = [fileIn(files, certificatePath), files.read(keyPath)];
+  if (all === undefined || key === undefined || all.some((certificate) => isKeyOf(certificate, key))) return;
+  throw new Refusal(
+    "backup-authority",
+    `wrong certificate authority: ${keyPath} is not the key of ${place}: ${remedy}`,
+  );
+}
+
+function isKeyOf(certificate: X509Certificate, key: string): boolean {
+  try {
+    return certificate.checkPrivateKey(createPrivateKey(key));
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Every API publishes the authorities that it trusts, so a snapshot names those of its cluster.
+ * @param published that value in the restored etcd; it shows no certificate where ConfigMaps are encrypted
+ * @throws Refusal when the master's archive has none of them
+ */
+export function requireSnapshotOf(master: MasterBoot, published: string, snapshot: string): void {
+  const theirs = certificatesOfFile(published);
+  const paths = [
+    master.serving.clientCA,
+    ...["ca-bundle", "front-proxy-ca"].map((name) => `/etc/origin/master/${name}.crt`),
+  ];
+  const ours = paths.flatMap((path) => fileIn(master.files, path).all ?? []);
+  if (theirs.length === 0 || ours.length === 0) return;
+  if (theirs.some(({ publicKey }) => ours.some((own) => own.publicKey.equals(publicKey)))) return;
+  throw new Refusal(
+    "backup-foreign",
+    `${snapshot} is a snapshot of another cluster: its APIs trusted a "${commonName(theirs[0]?.subject)}" that the archive of ${master.files.host} does not have; give each cluster a backup.archive of its own, and take a fresh backup`,
+  );
+}

@@ -1,0 +1,41 @@
+/** The last drills of a folder of backups. They are kept in that folder, for `doctor` and for retention. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { locked } from "../../remote/machine/process-lock.mjs";
+import { manifestPath, readManifest, writeManifest } from "../store/local-archive.ts";
+import { type DrillSummary, drillSummarySchema } from "./report.ts";
+
+export const lastDrillsSchema = z.object({
+  passed: drillSummarySchema.optional().describe("The last drill that passed"),
+  failed: drillSummarySchema.optional().describe("The last drill that failed, if none has passed since"),
+  notTried: drillSummarySchema.optional().describe("The last drill, if it could not run"),
+  damaged: z.string().optional().describe("Why earlier results are unknown, until a drill passes"),
+});
+export type LastDrills = z.infer<typeof lastDrillsSchema>;
+
+/** It is written and read as a manifest is: the file is `_drills.json`. */
+const drillsIn = (archive: string): string => join(archive, "_drills");
+
+export async function lastDrillsIn(archive: string): Promise<LastDrills> {
+  const path = manifestPath(drillsIn(archive));
+  if (!existsSync(path)) return {};
+  const { data } = lastDrillsSchema.safeParse(await readManifest(drillsIn(archive)));
+  return data ?? { damaged: `${path} was damaged or unreadable. Run a drill that passes, or delete the file.` };
+}
+
+/** Milliseconds to wait for another drill that is saving its result. */
+const lockTimeout = 30_000;
+
+export async function keepDrill(archive: string, drill: DrillSummary): Promise<void> {
+  const update = async (): Promise<void> => {
+    const drills = withDrill(await lastDrillsIn(archive), drill);
+    await writeManifest(drillsIn(archive), { format: 1, ...drills }, () => Promise.resolve());
+  };
+  await locked(`${drillsIn(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeout));
+}
+
+function withDrill(before: LastDrills, drill: DrillSummary): LastDrills {
+  if (drill.result === "passed") return { passed: drill };
+  return drill.result === "failed" ? { ...before, failed: drill, notTried: undefined } : { ...before, notTried: drill };
+}

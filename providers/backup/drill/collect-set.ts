@@ -1,0 +1,90 @@
+/** Proves the files of a set against their manifests, and reads what a boot has to know out of its archives. */
+import { stat } from "node:fs/promises";
+import { Readable } from "node:stream";
+import { z } from "zod";
+import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { sumOf } from "../../formats/collections.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import type { ListedBackup } from "../sets.ts";
+import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
+import { type DecryptionOptions, openArchive, plainTar } from "../store/open-archive.ts";
+import { storedFileSchema } from "../store/stored-sets.ts";
+import { readEntries } from "../store/tar-entries.ts";
+import { type ArchivedFiles, archivedFilesOf } from "./archived-files.ts";
+import { isUnpackedForBoot } from "./boot-scripts.ts";
+
+const texts = z.array(z.string()).default([]);
+const drillManifest = storedFileSchema.extend({
+  absent: texts,
+  leftOut: texts,
+  serials: z.record(z.string(), z.string()).default({}),
+});
+
+export type ProvedBackup = ListedBackup & z.infer<typeof drillManifest>;
+
+const damaged = (archive: string, seen: string): Refusal =>
+  new Refusal("backup-altered", `${archive} is damaged: ${seen}; take a fresh backup, and look at this machine's disk`);
+
+/** @throws Refusal when the file is not what its manifest says */
+export async function proveBackup(file: ListedBackup): Promise<ProvedBackup> {
+  const { data } = drillManifest.safeParse(await readManifest(file.archive));
+  if (data === undefined)
+    throw damaged(file.archive, `its manifest ${manifestPath(file.archive)} is missing or cannot be read`);
+  const { sha256, bytes } = data.stored ?? data;
+  const [found, { size }] = await Promise.all([hashFile(file.archive), stat(file.archive)]).catch((error: unknown) => {
+    throw damaged(file.archive, `it cannot be read (${messageOf(error)})`);
+  });
+  if (found !== sha256) throw damaged(file.archive, `its sha256 is ${found}, and was ${sha256} when it was taken`);
+  if (size !== bytes) throw damaged(file.archive, `it has ${size} bytes, and its manifest says ${bytes}`);
+  return { ...data, ...file };
+}
+
+/** Its plain bytes. The stream fails unless they are as many as the manifest says, since a boot waits for that many. */
+export async function openProvedBackup(
+  { archive, bytes }: ProvedBackup,
+  opening: DecryptionOptions,
+): Promise<Readable> {
+  const plain = await openArchive(archive, opening);
+  async function* counted(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let read = 0;
+    for await (const chunk of source) {
+      read += chunk.length;
+      if (read > bytes) break;
+      yield chunk;
+    }
+    if (read !== bytes) throw damaged(archive, `its content does not have the ${bytes} bytes that its manifest says`);
+  }
+  return Readable.from(counted(plain), { objectMode: false });
+}
+
+export interface OpenedArchive {
+  readonly backup: ProvedBackup;
+  readonly files: ArchivedFiles;
+  /** Bytes of memory that it takes when it is unpacked. */
+  readonly unpacked: number;
+}
+
+/** Bytes of one file, and of all together, that are kept. */
+const [largestKept, mostKept] = [2 ** 20, 2 ** 26];
+const keptNames = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
+
+/** @throws Refusal when it cannot be decrypted, or is no whole archive */
+export async function openForBoot(backup: ProvedBackup, opening: DecryptionOptions): Promise<OpenedArchive> {
+  const entries: ArchiveEntry[] = [];
+  const kept = new Map<string, string>();
+  let bytes = 0;
+  await readEntries(await plainTar(backup.archive, opening), {
+    each: (entry) => isUnpackedForBoot(entry.path) && entries.push(entry),
+    most: largestKept + 1,
+    capture: (path) => bytes < mostKept && keptNames.test(path) && isUnpackedForBoot(path),
+    captured: (path, text) => {
+      bytes += text.length;
+      if (text.length <= largestKept) kept.set(path, Buffer.from(text, "latin1").toString("utf8"));
+    },
+  }).catch((error: unknown) => {
+    throw damaged(backup.archive, `it is no whole archive (${escapeControls(messageOf(error))})`);
+  });
+  const unpacked = sumOf(entries, ({ size }) => size + 4096);
+  return { backup, files: archivedFilesOf(backup.host, entries, kept), unpacked };
+}

@@ -1,0 +1,76 @@
+/** How many objects of each kind an API serves. The booted copy and the living cluster are asked the same way. */
+import { clusterShell } from "../../cluster/api/oc-environment.ts";
+import { partLines, partWord, type Unreachable } from "../../cluster/host/facts.ts";
+import { answerParts, scriptInParts } from "../../cluster/host/framed-output.ts";
+import { lastWordsIn } from "../../cluster/master/crash-log.ts";
+import { sh } from "../../formats/text/quote.ts";
+
+/** As people call them → as `oc` is asked. */
+const countedKinds = {
+  Nodes: "nodes",
+  projects: "namespaces",
+  pods: "pods",
+  services: "services",
+  routes: "routes.route.openshift.io",
+  DeploymentConfigs: "deploymentconfigs.apps.openshift.io",
+  Deployments: "deployments.apps",
+  DaemonSets: "daemonsets.apps",
+  StatefulSets: "statefulsets.apps",
+  BuildConfigs: "buildconfigs.build.openshift.io",
+  ImageStreams: "imagestreams.image.openshift.io",
+  secrets: "secrets",
+  ConfigMaps: "configmaps",
+  volumes: "persistentvolumes",
+  "volume claims": "persistentvolumeclaims",
+  "service accounts": "serviceaccounts",
+  "role bindings": "rolebindings.rbac.authorization.k8s.io",
+  users: "users.user.openshift.io",
+} as const;
+
+/** Seconds for all kinds together. */
+export const countingSeconds = 900;
+
+/**
+ * Lists each kind in portions and prints the number of rows; no object's content leaves the API.
+ * @param server in place of the one that admin.kubeconfig names
+ */
+export const objectsProbe = (server?: string): string =>
+  scriptInParts(`${clusterShell}
+get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]}`} --request-timeout=60s get "$@"; }
+rows() { { get "$1" --all-namespaces --no-headers; echo "exit $?" >&2; } | wc -l; }
+uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { part silent get namespace kube-system; exit; }
+value cluster "$uid"
+for kind in ${Object.values(countedKinds).join(" ")}; do part "$kind" rows "$kind"; done`);
+
+export interface CountedObjects {
+  /** The uid of the namespace kube-system, which a cluster keeps for life. */
+  readonly cluster: string;
+  /** By kind; without those that this API does not serve. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** By kind: why it could not be read. */
+  readonly unread: Readonly<Record<string, string>>;
+}
+
+export function parseObjects(stdout: string): CountedObjects | Unreachable {
+  const parts = answerParts(stdout);
+  const cluster = partWord(parts.get("cluster"));
+  if (!/^[0-9a-f-]{36}$/.test(cluster))
+    return { unreachable: lastWordsIn(partWord(parts.get("silent"))) || "no answer" };
+  const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
+  for (const [kind, asked] of Object.entries(countedKinds)) {
+    const lines = partLines(parts.get(asked));
+    const [rows = "", exit] = lines.slice(-2).reverse();
+    const said = lines.slice(0, -2).join("\n");
+    if (exit === "exit 0" && /^\d{1,9}$/.test(rows)) counts[kind] = Number(rows);
+    else if (!said.includes("doesn't have a resource type")) unread[kind] = lastWordsIn(said) || "no answer";
+  }
+  return { cluster, counts, unread };
+}
+
+/** What the booted API cannot read, in words: it failed, or the cluster serves that kind today and the copy does not. */
+export const unreadKinds = (booted: CountedObjects, today: CountedObjects | undefined): string[] =>
+  Object.keys(countedKinds).flatMap((kind) => {
+    const isMissing = !(kind in booted.counts) && today !== undefined && kind in today.counts;
+    const why = booted.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
+    return why === undefined ? [] : `${kind} (${why})`;
+  });

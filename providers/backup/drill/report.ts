@@ -1,0 +1,119 @@
+/** What a drill has found: the document of `drill --json`. */
+import { z } from "zod";
+import { certificateFactsOf, certificatePaths, etcdCertificatePaths } from "../../cluster/master/certificates.ts";
+import { imagesOf } from "../../cluster/master/pod-mounts.ts";
+import { masterPaths, staticPodManifests } from "../../cluster/paths.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import type { BackupSet } from "../sets.ts";
+import type { ArchivedFiles } from "./archived-files.ts";
+
+const words = z.string();
+const sentences = z.array(words);
+
+const bootedSchema = z.object({
+  master: words,
+  member: words,
+  seconds: z.number().describe("From the first file that was unpacked until the API was ready"),
+  revision: words.describe("Of the restored etcd; decimal"),
+  takenAt: words.describe("ISO 8601: when the snapshot was taken"),
+  memory: z.number().describe("Bytes of the booted processes at their greatest, and of their files"),
+  versions: sentences,
+  programsFrom: words,
+  objects: z.array(z.object({ kind: words, backup: z.number(), today: z.number().optional() })),
+  todayUnknown: words.optional().describe("Why the cluster of today could not be asked"),
+  certificates: z.array(z.object({ host: words, path: words, ends: words.describe("ISO 8601") })),
+  lacks: z
+    .object({
+      packages: sentences.describe("All that the master had installed"),
+      images: sentences.describe("Of its static pods"),
+      absent: sentences.describe("Paths that it did not have"),
+      leftOut: sentences.describe("Paths that its static pods mount, and that are not saved"),
+      others: sentences,
+    })
+    .describe("What a real restore needs besides these backups"),
+});
+
+export const drillSchema = z
+  .object({
+    format: z.literal(1),
+    made: words,
+    result: z.enum(["passed", "failed", "not tried"]).describe("`not tried` says nothing about the backups"),
+    set: words.describe("Empty if the drill ended before it chose one"),
+    passedOver: sentences.describe("Newer sets that are incomplete or dated in the future"),
+    files: z
+      .array(z.object({ host: words, archive: words, sha256: words, bytes: z.number() }))
+      .describe("Those that were proved"),
+    cause: words.optional().describe("Why it failed, or was not tried"),
+    booted: bootedSchema.optional(),
+  })
+  .describe("What `openshift-masters drill` found");
+
+export type DrillReport = z.infer<typeof drillSchema>;
+export type BootedSet = z.infer<typeof bootedSchema>;
+
+export const notTriedReport = (made: Date, cause: string): DrillReport => ({
+  format: 1,
+  made: made.toISOString(),
+  result: "not tried",
+  set: "",
+  passedOver: [],
+  files: [],
+  cause,
+});
+
+/** A drill in short: for the record, the state and the doctor. */
+export const drillSummarySchema = z.object({
+  at: z.iso.datetime(),
+  set: words,
+  result: drillSchema.shape.result,
+  says: words,
+});
+export type DrillSummary = z.infer<typeof drillSummarySchema>;
+
+export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillReport): DrillSummary {
+  const some = booted?.objects.slice(0, 3).map(({ kind, backup }) => `${backup} ${kind}`) ?? [];
+  const says =
+    booted === undefined
+      ? cause
+      : `the API of ${booted.master} was ready after ${booted.seconds} s, at revision ${booted.revision}, with ${some.join(", ")}`;
+  return { at: made, set, result, says };
+}
+
+/** The certificates that API and etcd start with; the first to end comes first. */
+export const certificateEndsOf = (master: ArchivedFiles, member: ArchivedFiles): BootedSet["certificates"] =>
+  certificatePaths
+    .flatMap((path) => {
+      const { host, read } = etcdCertificatePaths.includes(path) ? member : master;
+      const ends = certificateFactsOf([{ path, text: read(path) ?? "" }])[0]?.ends;
+      return ends === undefined ? [] : { host, path, ends: new Date(ends * 1000).toISOString() };
+    })
+    .sort((a, b) => a.ends.localeCompare(b.ends));
+
+export interface LackSources {
+  readonly master: ArchivedFiles;
+  /** Of that master's manifest. */
+  readonly listed: { readonly absent: readonly string[]; readonly leftOut: readonly string[] };
+  readonly set: BackupSet;
+  /** The serial files of certificate authorities that any archive of the set has. */
+  readonly serials: readonly string[];
+  /** Names of the masters that are declared today. */
+  readonly declared: readonly string[];
+}
+
+export function lacksOf({ master, listed, set, serials, declared }: LackSources): BootedSet["lacks"] {
+  const shown = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line.slice(0, 400)));
+  const unsaved = declared.filter((name) => !set.files.some(({ kind, host }) => kind === "master" && host === name));
+  const has = (ending: string): boolean => serials.some((path) => path.endsWith(ending));
+  return {
+    packages: shown((master.read("/packages.txt") ?? "").replaceAll("\t", " ").split("\n").filter(Boolean)),
+    images: shown(imagesOf(staticPodManifests.map((name) => master.read(`${masterPaths.pods}/${name}`) ?? ""))),
+    absent: shown(listed.absent),
+    leftOut: shown(listed.leftOut),
+    others: [
+      ...(unsaved.length === 0 ? [] : [`the files of ${unsaved.join(", ")}: this set has no archive of them`]),
+      ...(has("master/ca.serial.txt") ? [] : ["the serial of OpenShift's authority: no archive of this set has it"]),
+      ...(has("etcd/ca/serial") ? [] : ["etcd's authority: no archive of this set has it"]),
+      "the data of volumes and of the registry: no backup holds it",
+    ],
+  };
+}

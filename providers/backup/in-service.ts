@@ -1,0 +1,61 @@
+/** Which hosts are in service. The archive of any other must not displace the one that has its keys. */
+import { ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { type MasterFacts, runsEtcd } from "../cluster/master/facts.ts";
+import { withStaying } from "../engine/model/change-edits.ts";
+import { leavesAs, leavingAs, stayingAs, stayingHosts } from "../engine/model/change-hosts.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { mapValues } from "../formats/collections.ts";
+import { type Role, withRole } from "../formats/roles.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+
+/** The archive of an empty or retired machine would become its host's newest, and push the good ones out. */
+const servesAs = (role: Role, facts: MasterFacts): boolean =>
+  role === "master"
+    ? facts.files.masterConfig !== undefined && facts.pods.includes("apiserver.yaml")
+    : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
+
+/** The leaving hosts that answer and are out of service. They may have lost keys, so none of their archives expires. */
+export const leavingOutOfService = (world: World, change: Change): string[] =>
+  Object.keys(leavingAs(change, "master", "etcd")).filter((name) => {
+    const facts = world.hosts[name];
+    return isReachable(facts) && !servesAs(leavesAs(name, change, "master") ? "master" : "etcd", facts);
+  });
+
+/** A master whose credentials were destroyed, or an empty machine: it could not be restored from a new archive. */
+export const isEmptiedMaster = (facts: MasterFacts): boolean =>
+  facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes("apiserver.yaml");
+
+/**
+ * The change with only those masters and members that answer and are in service, and a sentence for each other one.
+ * It is for a backup outside `up`, where nothing has checked the configuration against the cluster.
+ * @throws Refusal when the members are of several clusters
+ */
+export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {
+  const missed: string[] = [];
+  const declared = stayingAs(change, "master", "etcd");
+  const stays = mapValues(stayingHosts(change), (host, name) => {
+    const facts = world.hosts[name];
+    if (!(name in declared)) return undefined;
+    const roles = isReachable(facts) ? host.roles.filter((role) => servesAs(role, facts)) : [];
+    const main = host.roles.includes("master") ? "master" : "etcd";
+    const idle =
+      main === "master"
+        ? "it has no master-config.yaml, or no static pod of the API"
+        : "it has no etcd.conf, or runs no etcd";
+    if (!roles.includes(main))
+      missed.push(
+        `${name} is not backed up: ${isReachable(facts) ? idle : (facts?.unreachable ?? "it was not looked at")}`,
+      );
+    return roles.length === 0 ? undefined : { ...host, roles };
+  });
+  const clusters = Object.entries(
+    mapValues(withRole(stays, "etcd"), (_address, name) => ifReachable(world.hosts[name])?.etcd?.status?.clusterId),
+  );
+  const other = clusters.find(([, id]) => id !== clusters[0]?.[1]);
+  if (other !== undefined)
+    throw new Refusal(
+      "backup-foreign",
+      `nothing was backed up: ${clusters[0]?.[0] ?? ""} and ${other[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
+    );
+  return { change: withStaying(change, stays), missed };
+}

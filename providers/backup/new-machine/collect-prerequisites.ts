@@ -1,0 +1,61 @@
+/** Checks a new machine for packages and images, and queries the remaining masters for the images that they run. */
+import { type Unknown, isReachable } from "../../cluster/host/facts.ts";
+import {
+  type NodeImages,
+  digestsProbe,
+  isPinnedImage,
+  nodeImagesProbe,
+  parseDigests,
+  parseNodeImages,
+  pullCommand,
+} from "../../cluster/master/images.ts";
+import { type MachineLacks, machineProbe, parseMissing } from "../../cluster/master/prerequisites.ts";
+import { type RemoteHost, askHost, askOrUnknown } from "../../remote/host/host.ts";
+
+/**
+ * @param archived packages.txt of the archive, and the images of its static pods
+ * @throws Error if the new machine does not answer
+ */
+export async function collectLacks(
+  host: RemoteHost,
+  peers: readonly RemoteHost[],
+  archived: { readonly packages: string; readonly images: readonly string[] },
+): Promise<{ lacks: MachineLacks; notes: string[] }> {
+  const node = await probeNodeImages(peers);
+  const { pod, daemons }: NodeImages = "unknown" in node ? { daemons: [] } : node;
+  const wanted = [...archived.images, ...daemons];
+  const options = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
+  const missing = await askHost(host, machineProbe(wanted, pod), options, (stdout) =>
+    parseMissing(stdout, archived.packages, wanted),
+  );
+  if (!isReachable(missing)) throw new Error(missing.unreachable);
+  const { tool, images, ...packages } = missing;
+  const digests = await probeDigests(peers, images);
+  return {
+    lacks: {
+      ...packages,
+      images: images.map((image) => pullCommand(tool, image, digests.get(image))),
+      withoutDigest: images.filter((image) => !isPinnedImage(image) && !digests.has(image)),
+    },
+    notes: "unknown" in node ? [`the pod and node images of ${host.name} could not be checked: ${node.unknown}`] : [],
+  };
+}
+
+async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages | Unknown> {
+  let images: NodeImages | Unknown = { unknown: "no other master answers" };
+  for (const peer of peers) {
+    images = await askOrUnknown(peer, nodeImagesProbe(), { what: "listing images", deadline: 60 }, parseNodeImages);
+    if (!("unknown" in images)) break;
+  }
+  return images;
+}
+
+/** Each digest is from the first master that knows one. */
+async function probeDigests(peers: readonly RemoteHost[], images: readonly string[]): Promise<Map<string, string>> {
+  if (images.length === 0) return new Map();
+  const options = { what: "reading the images' digests", deadline: 120 };
+  const answers = await Promise.all(
+    peers.map((peer) => askHost(peer, digestsProbe(images), options, (stdout) => parseDigests(stdout, images))),
+  );
+  return new Map(answers.toReversed().flatMap((digests) => (isReachable(digests) ? [...digests] : [])));
+}

@@ -1,0 +1,115 @@
+/** Finds the archive for an empty machine, and asks the machine whether it has what that archive needs. */
+import { join } from "node:path";
+import { fileFromBytes } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { imagesOf } from "../../cluster/master/pod-mounts.ts";
+import type { MachineSeen } from "../../cluster/master/return-facts.ts";
+import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
+import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { lookAtFiles } from "../restore/apply.ts";
+import { type FileDifference, compareFiles } from "../restore/compare.ts";
+import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
+import { collectLacks } from "./collect-prerequisites.ts";
+import {
+  type EntriesToRestore,
+  entriesToRestore,
+  factsOnceRestored,
+  flawOfArchive,
+  hasApiManifest,
+  judgedPaths,
+  manifestPaths,
+  manifestsIn,
+  packagesPath,
+  pathsToRestore,
+  unsavedSettings,
+} from "./files.ts";
+
+/** A machine that has its own may boot from a SAN by it. openshift-ansible does not replace the file either. */
+const multipathConf = "/etc/multipath.conf";
+
+/** Never throws. @param peers the remaining masters that answer */
+export async function lookAtNewMachine(
+  session: ProbeContext,
+  host: RemoteHost,
+  facts: MasterFacts,
+  peers: readonly RemoteHost[],
+): Promise<MachineSeen> {
+  try {
+    const { backup, files, passedOver } = await newestWholeArchive(session, host.name);
+    const { archive, entries, takenAt = "" } = backup;
+    const texts = new Map(files.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]));
+    const flaw = flawOfArchive(entries, texts);
+    if (flaw !== undefined) return { archive: { unknown: `its newest archive, ${archive}, ${flaw}` }, facts };
+    const all = pathsToRestore(entries, texts);
+    const { differences } = await differencesOn(host, entriesToRestore(entries, all));
+    const keepsMultipath = differences.some(
+      ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
+    );
+    const paths = all.filter((path) => path !== multipathConf || !keepsMultipath);
+    const { lacks, notes } = await collectLacks(host, peers, {
+      packages: texts.get(packagesPath)?.text ?? "",
+      images: imagesOf(manifestsIn(texts)),
+    });
+    const unsaved = unsavedSettings(entries, texts);
+    if (unsaved.length > 0)
+      notes.push(
+        `the archive of ${host.name} is from an earlier release, and lacks ${unsaved.join(", ")}: before \`up\`, copy those that another master has`,
+      );
+    if (keepsMultipath) notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the archive's`);
+    return {
+      archive: { archive, takenAt, paths, passedOver, lacks, notes },
+      facts: factsOnceRestored(facts, entries, texts),
+    };
+  } catch (error) {
+    return { archive: { unknown: messageOf(error) }, facts };
+  }
+}
+
+/**
+ * By the master's name, since its machine may have changed more than once. One that is damaged is passed over.
+ * @throws Refusal when there is none, or the newest is encrypted and cannot be opened
+ */
+async function newestWholeArchive({ archive: all, settings }: ProbeContext, name: string) {
+  const folder = join(all, name);
+  const passedOver: string[] = [];
+  for (const { archive, listed } of await archivesOfMaster(folder)) {
+    if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
+    try {
+      const paths = judgedPaths.filter((path) => listed.includes(path));
+      const read = await readArchivedFiles(archive, paths, settings);
+      return { ...read, passedOver: [...(await skippedArchives(archive)), ...passedOver] };
+    } catch (error) {
+      if (error instanceof Refusal && error.code === "backup-identity") throw error;
+      passedOver.push(error instanceof Refusal ? error.message : `${archive}: ${messageOf(error)}`);
+    }
+  }
+  const [first] = passedOver;
+  throw new Refusal(
+    "return-no-archive",
+    `${folder} has no whole archive of it${first === undefined ? "" : ` (${first})`}`,
+  );
+}
+
+/**
+ * What putting back changes there, each folder before what is in it; reads only.
+ * @throws Refusal where the machine has something else under one of the names
+ */
+export async function differencesOn(
+  host: RemoteHost,
+  { folders, files }: Pick<EntriesToRestore, "folders" | "files">,
+  root = "",
+): Promise<{ machineId: string; differences: FileDifference[] }> {
+  const all = [...folders, ...files].toSorted((a, b) => (a.path < b.path ? -1 : 1));
+  const { machineId, seen } = await lookAtFiles(host, all, root);
+  const isKept = (entry: ArchiveEntry | undefined, at: number): boolean =>
+    entry !== undefined && (!folders.includes(entry) || seen[at]?.is === "absent");
+  return {
+    machineId,
+    differences: compareFiles(
+      all.filter(isKept),
+      seen.filter((_seen, at) => isKept(all[at], at)),
+    ),
+  };
+}

@@ -1,0 +1,70 @@
+/** Plans the backups of the masters. */
+import { masterContent, tarSkipsVolumes } from "../cluster/archive/script.ts";
+import { destroyableCredentials } from "../cluster/credentials/table.ts";
+import { isReachable } from "../cluster/host/facts.ts";
+import { mountsOf, pathsBeyond } from "../cluster/master/pod-mounts.ts";
+import { leavesAs, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
+import { leavingMasterFacts } from "../engine/model/planner.ts";
+import type { Step } from "../engine/model/step.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { isEmptiedMaster } from "./in-service.ts";
+
+declare module "../engine/model/step.ts" {
+  interface Steps {
+    /** Backups of several hosts, one after the other in a plan, are taken at the same time. */
+    backup: {
+      readonly what: "master" | "etcd-config";
+      /** What the host's static pods mount beyond the vendor's list, absolute. */
+      readonly mounted?: readonly string[];
+      /** What they mount and is not saved, with the reason. */
+      readonly leftOut?: readonly string[];
+      /** Also saves the credentials outside those paths that will be destroyed. They are listed when the step runs. */
+      readonly withCredentials?: true;
+      /** The host has taken over a CA since the run's set was taken. This archive gets a later name of its own. */
+      readonly afterHandOver?: true;
+    };
+  }
+}
+
+/** A fresh, verified set of every master that can be reached and has its files; the leaving ones first of all. */
+export const planBackups = (world: World, change: Change): Step<"backup">[] =>
+  [
+    ...leavingMasters(change).filter((name) => {
+      const facts = leavingMasterFacts(world, change, name);
+      return facts !== undefined && !isEmptiedMaster(facts);
+    }),
+    ...stayingMasters(change),
+  ].map((host) => masterBackupStep(host, world, change));
+
+export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
+  do: "backup",
+  what: "etcd-config",
+  host,
+  title: "back up /etc/etcd on its own",
+});
+
+export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {
+  const facts = world.hosts[host];
+  const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
+  const { directory, archive, encrypt } = change.settings.backup;
+  // credentials are destroyed only if an archive holds them, so they are backed up too
+  const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
+  const files = destroyed ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
+  const mounted = pathsBeyond(masterContent.paths, saved);
+  const elsewhere = pathsBeyond([...masterContent.paths, ...mounted], files);
+  const encrypted = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
+  return {
+    do: "backup",
+    what: "master",
+    host,
+    mounted,
+    leftOut,
+    ...(destroyed && { withCredentials: true }),
+    title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both`,
+    commands: [
+      `tar -cf - ${tarSkipsVolumes} -C / ${[...masterContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      ...(destroyed ? [`# also those of ${elsewhere.join(" ")} that will be destroyed; ~ is every home folder`] : []),
+      ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
+    ],
+  };
+}

@@ -1,0 +1,102 @@
+/** Whether an archive may be restored at all. Nothing in it is trusted: it came from a host, and may be altered. */
+import { isInVolumeFolder } from "../../cluster/paths.ts";
+import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+
+export interface ArchiveFacts {
+  /** As read from the archive itself. */
+  readonly entries: readonly ArchiveEntry[];
+  /** Absolute paths that the backup holds; below them, and nowhere else, it may have entries. */
+  readonly paths: readonly string[];
+  /** What the manifest lists; undefined when there is no manifest. */
+  readonly listed: readonly ArchiveEntry[] | undefined;
+}
+
+/** Files that the backup itself adds. They are never put back. */
+const addedByBackup: readonly string[] = ["packages.txt", "absent.txt"];
+export const isAddedByBackup = (path: string): boolean => addedByBackup.includes(path);
+
+/** It belongs to a pod's volume: it is never restored, so it may be anything, even a pipe. */
+export const isVolumeEntry = ({ path }: Pick<ArchiveEntry, "path">): boolean =>
+  isInVolumeFolder(path) && !path.split("/").includes("..");
+
+/** A name that is no UTF-8 lost its bytes when it was read: it can be reported, but the file cannot be put back. */
+export const isUnreadableName = (path: string): boolean => path.includes("\ufffd");
+
+/** Every reason for which nothing at all of the archive is put back; empty = none. Names in them are safe to show. */
+export function archiveObjections(archive: ArchiveFacts): string[] {
+  const entries = withoutSelfLinks(archive.entries);
+  const kinds = new Map(entries.map((entry) => [entry.path, entry.type]));
+  const reasons = archive.entries.flatMap((entry) =>
+    entryObjections(entry, archive.paths, kinds).map((why) => objection(entry.path, why)),
+  );
+  return [
+    ...reasons,
+    ...doubleObjections(entries),
+    ...(archive.listed === undefined ? [] : manifestObjections(archive.entries, archive.listed)),
+  ];
+}
+
+const objection = (path: string, why: string): string => `${escapeControls(path.slice(0, 200))}: ${why}`;
+
+function entryObjections(entry: ArchiveEntry, paths: readonly string[], kinds: ReadonlyMap<string, string>): string[] {
+  const { path, type } = entry;
+  if (path.startsWith("/")) return ["an absolute name"];
+  const parts = path.split("/");
+  if (parts.some((part) => part === "" || part === "." || part === "..") || path.includes("\0"))
+    return ['a name with ".", ".." or an empty part'];
+  if (type === "other") return ["neither a file, a folder nor a link: a device or a pipe"];
+  if (
+    !isAddedByBackup(path) &&
+    !paths.some((folder) => `/${path}` === folder || `/${path}`.startsWith(`${folder.replace(/\/+$/, "")}/`))
+  )
+    return ["outside the paths of this backup"];
+  const above = parts
+    .map((_, n) => parts.slice(0, n).join("/"))
+    .find((folder) => (kinds.get(folder) ?? "folder") !== "folder");
+  return above === undefined ? [] : [`below ${escapeControls(above)}, which is no folder in this archive`];
+}
+
+/** A path that nested backup paths bring twice is harmless, unless the two are not the same. */
+function doubleObjections(entries: readonly ArchiveEntry[]): string[] {
+  const first = new Map<string, string>();
+  return entries.flatMap((entry) => {
+    if (isUnreadableName(entry.path)) return [];
+    const before = first.get(entry.path);
+    first.set(entry.path, comparableText(entry));
+    return before === undefined || before === comparableText(entry)
+      ? []
+      : [objection(entry.path, "there twice, and not the same")];
+  });
+}
+
+function manifestObjections(entries: readonly ArchiveEntry[], listed: readonly ArchiveEntry[]): string[] {
+  const wanted = countOf(listed);
+  const counts = countOf(entries);
+  const names = (more: ReadonlyMap<string, number>, less: ReadonlyMap<string, number>) =>
+    [...more].filter(([words, count]) => (less.get(words) ?? 0) < count).map(([words]) => words.split("\0")[0] ?? "");
+  return [
+    ...names(counts, wanted).map((path) => objection(path, "not as the manifest lists it")),
+    ...names(wanted, counts).map((path) => objection(path, "listed in the manifest, and not so in the archive")),
+  ];
+}
+
+function countOf(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const entry of entries) counts.set(comparableText(entry), (counts.get(comparableText(entry)) ?? 0) + 1);
+  return counts;
+}
+
+/** Everything that must be equal, in one text. */
+function comparableText(entry: ArchiveEntry): string {
+  return [
+    entry.path,
+    entry.type,
+    entry.mode,
+    entry.uid,
+    entry.gid,
+    entry.size,
+    entry.sha256 ?? "",
+    entry.target ?? "",
+  ].join("\0");
+}

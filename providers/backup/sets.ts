@@ -1,0 +1,108 @@
+/** Sets of backups: the files that one run has left on this machine. */
+import { type BackupKind, backupRunIn, namePattern } from "../formats/backup-names.ts";
+import { groupBy } from "../formats/collections.ts";
+import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+
+export interface ListedBackup {
+  readonly kind: BackupKind;
+  readonly host: string;
+  /** `20261124-213301-a1b2c3`. */
+  readonly set: string;
+  /** Its path, on the machine where it was listed. */
+  readonly archive: string;
+}
+
+export interface BackupSet<T extends ListedBackup = ListedBackup> {
+  readonly name: string;
+  readonly files: readonly T[];
+  /** It is dated in the future. */
+  readonly isAhead: boolean;
+}
+
+const backupKinds = ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const satisfies readonly BackupKind[];
+
+/** The finished backups among the names in a host's folder. */
+export const backupsAmong = (names: readonly string[], folder: string, host: string): ListedBackup[] =>
+  backupKinds.flatMap((kind) => {
+    const pattern = new RegExp(`^${namePattern(kind, host)}(?:\\.age)?$`);
+    return names
+      .filter((name) => pattern.test(name))
+      .map((name) => ({ kind, host, set: backupRunIn(name), archive: `${folder}/${name}` }));
+  });
+
+/** When a set's run began, in milliseconds since the epoch. */
+export function timeOfSet(name: string): number {
+  const digits = (from: number, length = 2): number => Number(name.slice(from, from + length));
+  return Date.UTC(digits(0, 4), digits(4) - 1, digits(6), digits(9), digits(11), digits(13));
+}
+
+/** A name for backups that a run takes after its set. It sorts after the set's name, and ends with the same id. */
+export function laterSetName(set: string, now: number): string {
+  const time = new Date(Math.max(now, timeOfSet(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
+  return `${time.slice(0, 8)}-${time.slice(9, 15)}${set.slice(15)}`;
+}
+
+/** Milliseconds by which the clocks of two machines that share backups may differ. */
+const clockTolerance = 3_600_000;
+
+export const isInFuture = (time: number, now: number): boolean => time > now + clockTolerance;
+
+/** Backups with a future date come last: a clock was wrong, and they would otherwise hide every later backup. */
+export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number, now: number): T[] =>
+  items.toSorted(
+    (a, b) => Number(isInFuture(timeOf(a), now)) - Number(isInFuture(timeOf(b), now)) || timeOf(b) - timeOf(a),
+  );
+
+/** In the order of `newestFirst`. */
+export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
+  const sets = [...groupBy(files, ({ set }) => set)]
+    .map(([name, some]) => ({ name, files: some, isAhead: isInFuture(timeOfSet(name), now) }))
+    .sort((a, b) => (a.name < b.name ? 1 : -1));
+  return newestFirst(sets, ({ name }) => timeOfSet(name), now);
+}
+
+const neededToBoot = {
+  "etcd-snapshot": "snapshot of etcd",
+  master: "archive of a master",
+  "etcd-config": "archive of a member's /etc/etcd",
+} as const;
+
+/** What a set lacks to be booted, in words; empty for a complete one. */
+const gapsIn = ({ files }: Pick<BackupSet, "files">): string =>
+  Object.entries(neededToBoot)
+    .flatMap(([kind, words]) => (files.some((file) => file.kind === kind) ? [] : `no ${words}`))
+    .join(", ");
+
+/** A cluster can be started from it. It may lack a host that was down. */
+export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => gapsIn(set) === "";
+
+/**
+ * The newest complete set, or the named one.
+ * @param sets the newest first
+ * @param named a set's name, its run id, or one of its files
+ * @returns the set, and a sentence for each newer one that is incomplete or dated in the future
+ * @throws Refusal when there is none
+ */
+export function chooseBackupSet(
+  sets: readonly BackupSet[],
+  folder: string,
+  named?: string,
+): { set: BackupSet; passedOver: string[] } {
+  const isNamed = ({ name }: BackupSet): boolean =>
+    [name, name.slice(9)].includes(backupRunIn(named ?? "") || (named ?? ""));
+  const candidates = named === undefined ? sets : sets.filter(isNamed);
+  const at = candidates.findIndex(isCompleteSet);
+  const incomplete = (at < 0 ? candidates : candidates.slice(0, at)).map((set) => `${set.name} has ${gapsIn(set)}`);
+  const set = candidates[at];
+  const ahead = candidates
+    .slice(at + 1)
+    .flatMap(({ name, isAhead }) => (isAhead ? `${name} is dated in the future` : []));
+  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isAhead ? [] : ahead)] };
+  const complete = sets.filter(isCompleteSet).map(({ name }) => name);
+  const wanted = named === undefined ? "complete set of backups" : `complete set "${escapeControls(named)}"`;
+  const seen = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;
+  const remedy =
+    complete.length > 0 ? `name one of ${firstOfList(complete, 7)}` : "take one with `openshift-masters backup`";
+  throw new Refusal("no-backup", `there is no ${wanted} in ${folder}${seen}: ${remedy}`);
+}

@@ -1,0 +1,70 @@
+/** The archives of a host on this machine that hold a certificate authority, verified; the newest first. */
+import { join } from "node:path";
+import { z } from "zod";
+import { type ArchivedAuthority, authorityPlaces } from "../../cluster/archive/archived-ca.ts";
+import { signerFolders } from "../../cluster/paths.ts";
+import { newestFirst } from "../sets.ts";
+import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
+
+const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
+const manifest = z.object({
+  host: z.string(),
+  sha256,
+  bytes: z.number(),
+  takenAt: z.iso.datetime(),
+  entries: z.array(
+    z.object({
+      path: z.string(),
+      type: z.enum(["file", "folder", "symlink", "link", "other"]),
+      size: z.number(),
+      sha256: z.string().optional(),
+      target: z.string().optional(),
+    }),
+  ),
+  serials: z.record(z.string(), z.string()).default({}),
+  encrypted: z.object({}).optional(),
+  stored: z.object({ sha256, bytes: z.number() }).optional(),
+});
+
+/**
+ * Only archives whose file is what the manifest says. The walk ends where every authority that any manifest speaks of
+ * was found.
+ * @param folder of all archives; those of a host are in the one of its name
+ */
+export async function archivedAuthorities(folder: string, host: string): Promise<ArchivedAuthority[]> {
+  const archives = await tarArchivesIn(join(folder, host));
+  const read = await Promise.all(archives.map((archive) => readAuthorityArchive(archive, host)));
+  const all = newestFirst(
+    read.filter((candidate) => candidate !== undefined),
+    ({ takenAt }) => Date.parse(takenAt),
+    Date.now(),
+  );
+  const missing = new Set(all.flatMap(({ places }) => places.map(({ path }) => path)));
+  const verified: ArchivedAuthority[] = [];
+  for (const candidate of all) {
+    if (missing.size === 0) break;
+    if (!(await isUnaltered(candidate))) continue;
+    verified.push(candidate);
+    for (const { path } of candidate.places) missing.delete(path);
+  }
+  return verified;
+}
+
+/** Reads an archive's manifest; undefined if it is another host's, or lists no certificate authority. */
+async function readAuthorityArchive(archive: string, host: string): Promise<ArchivedAuthority | undefined> {
+  const parsed = manifest.safeParse(await readManifest(archive));
+  if (!parsed.success || parsed.data.host !== host) return undefined;
+  const { data } = parsed;
+  if (data.encrypted !== undefined && data.stored === undefined) return undefined;
+  const places = authorityPlaces(data.entries, data.serials);
+  if (places.length === 0) return undefined;
+  return {
+    archive,
+    sha256: data.sha256,
+    bytes: data.bytes,
+    takenAt: data.takenAt,
+    ...(data.stored === undefined ? {} : { stored: data.stored }),
+    places,
+    signers: signerFolders.filter((folder) => data.entries.some(({ path }) => path === folder.slice(1))),
+  };
+}

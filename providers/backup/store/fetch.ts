@@ -1,0 +1,61 @@
+/** Copies the backup that a host has just made, proves the copy, and gives both their final names. */
+import { join } from "node:path";
+import type { BackupKind, BackupPlace } from "../../formats/backup-names.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import type { BackupOptions } from "../apply-archive.ts";
+import type { StoredFile } from "./local-archive.ts";
+import { type ArrivedFile, receiveFile } from "./receive.ts";
+import { sealOnHost, storedBackup } from "./verify-copy.ts";
+
+/**
+ * @param there size and hash as the host has them
+ * @param prove proves the copy, and returns further fields for its manifest; when it throws, the copy is discarded
+ * @throws RemoteError as `receiveFile`, and when the bytes are not those announced; what `prove` throws
+ */
+export async function fetchBackup(
+  host: RemoteHost,
+  options: BackupOptions,
+  kind: BackupKind,
+  place: BackupPlace,
+  there: { bytes: number; sha256: string },
+  prove: (arrival: ArrivedFile) => Promise<object>,
+): Promise<StoredFile & { path: string }> {
+  const what = `copying ${place.path} to ${join(options.archive, host.name)}`;
+  const delivery = {
+    script: sh`cat -- ${place.part}`,
+    what,
+    announced: there.bytes,
+    into: join(options.archive, host.name, place.file),
+    encryption: options.encryption,
+    say: options.say,
+  };
+  const arrival = await receiveFile(host, delivery, async (arrived) => {
+    const [bytes, sha256] = [arrived.bytes, await arrived.sha256()];
+    if (bytes !== there.bytes || sha256 !== there.sha256)
+      throw new RemoteError({
+        host: host.name,
+        what,
+        outcome: "failed",
+        seen: `${bytes} bytes of sha256 ${sha256} came, announced were ${there.bytes} of ${there.sha256}`,
+        remedy: "try again; if it happens again, look at that host's disk",
+      });
+    const proved = await prove(arrived);
+    await sealOnHost(host, arrived, place);
+    const encrypted =
+      options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
+    const takenAt = new Date().toISOString();
+    return {
+      format: 1,
+      kind,
+      host: host.name,
+      run: options.run,
+      ...storedBackup(place, arrived, sha256),
+      takenAt,
+      ...encrypted,
+      ...proved,
+    };
+  });
+  return storedBackup(place, arrival, there.sha256);
+}

@@ -1,0 +1,46 @@
+/** Recorded archives that are gone or altered. Those of hosts that have left cannot be taken again. */
+import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
+import type { Outputs } from "../../engine/lifecycle/resource-definition.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { type StoredFile, lostBackups } from "./local-archive.ts";
+
+/** By host. */
+type ArchiveRecords = Readonly<Record<string, StoredFile>>;
+
+export const archiveRecordsIn = (stored: unknown): ArchiveRecords => (stored ?? {}) as ArchiveRecords;
+
+/** The lost archives of one output, one line each. */
+export interface LostArchives {
+  /** Those that the next `up` takes again. */
+  readonly renewable: string[];
+  /** Those of hosts that have left. */
+  readonly final: string[];
+}
+
+/** @param left its keys are the hosts that have left */
+export async function findLostArchives(
+  records: ArchiveRecords,
+  left: object,
+  remedy: string,
+  probes: LocalProbes,
+): Promise<LostArchives> {
+  const [renewable, final] = await Promise.all([
+    lostBackups(Object.values(filterKeys(records, (host) => !(host in left))), remedy, probes),
+    lostBackups(Object.values(filterKeys(records, (host) => host in left)), finalRemedy, probes),
+  ]);
+  return { renewable, final };
+}
+
+const finalRemedy = "its host has left, so it cannot be taken again, and `up` removes its record";
+
+/** The output `notes`, which the next plan shows. */
+export const notesOfLoss = ({ final }: LostArchives): Outputs => (final.length === 0 ? {} : { notes: final });
+
+/**
+ * The records without those whose loss is pending. An update adds the archives that it has taken; any other lost one
+ * would be pending again after every refresh.
+ */
+export function withoutLostRecords(records: ArchiveRecords, { pending }: Outputs): ArchiveRecords {
+  const lines = Array.isArray(pending) ? pending.map(String) : [];
+  return filterKeys(records, (_host, { archive }) => !lines.some((line) => line.startsWith(`${archive} is `)));
+}

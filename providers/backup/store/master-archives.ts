@@ -1,0 +1,119 @@
+/** Lists a master's archives on this machine, and reads files of one into memory. */
+import { readdir } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { buffer } from "node:stream/consumers";
+import tar from "tar-stream";
+import { z } from "zod";
+import { largestFile } from "../../cluster/host/framed-output.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import type { ArchiveEntry } from "../../formats/archive-entries.ts";
+import { backupRunIn } from "../../formats/backup-names.ts";
+import type { Settings } from "../../formats/settings.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
+import { backupsAmong, isInFuture, newestFirst, timeOfSet } from "../sets.ts";
+import { readManifest, tarArchivesIn } from "./local-archive.ts";
+import { openingBy, plainTar } from "./open-archive.ts";
+import { readEntries } from "./tar-entries.ts";
+
+const manifestSchema = z.object({
+  machineId: z.string(),
+  takenAt: z.string(),
+  entries: z.array(z.object({ path: z.string(), type: z.string() })),
+});
+
+export interface ListedArchive {
+  readonly archive: string;
+  readonly machineId: string;
+  readonly takenAt: string;
+  /** Its files and hard links, absolute. */
+  readonly listed: readonly string[];
+}
+
+/** The archives in a host's folder that have a master's configuration, the newest first. */
+export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
+  const all = await Promise.all(
+    (await tarArchivesIn(folder)).map(async (archive) => {
+      const { data } = manifestSchema.safeParse(await readManifest(archive));
+      if (data === undefined) return [];
+      const files = data.entries.filter(({ type }) => type === "file" || type === "link");
+      const { machineId, takenAt } = data;
+      return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };
+    }),
+  );
+  const ofMaster = all.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));
+  return newestFirst(ofMaster, ({ takenAt }) => Date.parse(takenAt), Date.now());
+}
+
+/** One sentence for each later archive that was not even tried: it has no usable manifest, or a future date. */
+export async function skippedArchives(chosen: string): Promise<string[]> {
+  const folder = dirname(chosen);
+  const newer = backupsAmong(await readdir(folder), folder, basename(folder)).filter(
+    ({ kind, set }) => kind === "master" && set > backupRunIn(chosen),
+  );
+  const sentences = newer.map(async ({ archive, set }) => {
+    if (!manifestSchema.safeParse(await readManifest(archive)).success)
+      return `the manifest of ${archive} is missing or damaged`;
+    return isInFuture(timeOfSet(set), Date.now()) ? `${archive} is dated in the future` : [];
+  });
+  return (await Promise.all(sentences)).flat();
+}
+
+export interface ArchivedFile {
+  readonly entry: ArchiveEntry;
+  readonly bytes: Buffer;
+}
+
+/**
+ * Reads files of an archive into memory. openshift-ansible makes hard links of many: each becomes a file of its own.
+ * @throws Refusal when the archive is altered or cannot be decrypted
+ */
+export async function readArchivedFiles(
+  archive: string,
+  paths: readonly string[],
+  settings: Settings,
+): Promise<{ backup: VerifiedBackup; files: ArchivedFile[] }> {
+  const backup = await readBackup(archive, openingBy(settings.backup.identity));
+  return { backup, files: await readVerifiedFiles(backup, paths, settings) };
+}
+
+/**
+ * `readArchivedFiles` for an archive that is already verified. Each file is still checked against its hash.
+ * @param most bytes of the largest file that can be read
+ */
+export async function readVerifiedFiles(
+  backup: VerifiedBackup,
+  paths: readonly string[],
+  settings: Settings,
+  most = largestFile,
+): Promise<ArchivedFile[]> {
+  const { archive } = backup;
+  const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
+  const links = new Map(backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]));
+  const wanted = paths
+    .map((path) => path.slice(1))
+    .map((path) => ({ path, source: sources.get(path) ?? sources.get(links.get(path) ?? "") }));
+  const captured = new Set(wanted.map(({ source }) => source?.path));
+  const contents = new Map<string, Buffer>();
+  await readEntries(await plainTar(archive, openingBy(settings.backup.identity)), {
+    each: () => undefined,
+    most,
+    capture: (path) => captured.has(path),
+    captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
+  });
+  return wanted.map(({ path, source }): ArchivedFile => {
+    const bytes = contents.get(source?.path ?? "");
+    if (source === undefined || bytes === undefined || sha256Hex(bytes) !== source.sha256)
+      throw new Refusal("backup-altered", `/${path} cannot be read whole from ${archive}`);
+    return { entry: { ...source, path }, bytes };
+  });
+}
+
+export function packedInTar(files: readonly ArchivedFile[]): Promise<Buffer> {
+  const pack = tar.pack();
+  for (const { entry, bytes } of files)
+    pack.entry({ name: entry.path, mode: Number.parseInt(entry.mode, 8), uid: entry.uid, gid: entry.gid }, bytes);
+  pack.finalize();
+  return buffer(pack);
+}

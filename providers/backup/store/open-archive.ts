@@ -1,0 +1,92 @@
+/** Streams an archive of this machine as plain bytes: decrypted if it is an age file, unpacked if it is gzip. */
+import { createReadStream } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { Readable, pipeline } from "node:stream";
+import type { ReadableStream } from "node:stream/web";
+import { createGunzip } from "node:zlib";
+import { Decrypter } from "age-encryption";
+import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { expandHome } from "../../remote/machine/home.ts";
+
+export interface DecryptionOptions {
+  /** Path of an age identity file (`AGE-SECRET-KEY-1…` on a line of its own). */
+  readonly identityFile?: string | undefined;
+  /** Or the identity itself. */
+  readonly identity?: string | undefined;
+  /** Whether it is an age file; by default, when its name ends in `.age`. */
+  readonly encrypted?: boolean;
+}
+
+/** @param identity a file as the configuration or an option names it */
+export const openingBy = (identity: string | undefined): DecryptionOptions =>
+  identity === undefined ? {} : { identityFile: expandHome(identity) };
+
+export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
+
+const isEncrypted = (path: string): boolean => path.endsWith(".age");
+
+/**
+ * The bytes that the host packed (`.tar`, `.tar.gz`, `.db`), decrypted where the file here is encrypted.
+ * @throws Refusal when it is encrypted and there is no identity, or not the right one
+ */
+export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
+  const stored = createReadStream(path, { highWaterMark: 1 << 18 });
+  if (!(options.encrypted ?? isEncrypted(path))) return stored;
+  const identity = options.identity ?? (await identityIn(path, options.identityFile));
+  const decrypter = decrypterOf(path, identity, stored);
+  try {
+    return Readable.fromWeb((await decrypter.decrypt(toWebStream(stored))) as ReadableStream);
+  } catch (cause) {
+    stored.destroy();
+    throw new Refusal(
+      "backup-identity",
+      `${path} cannot be decrypted (${messageOf(cause)}): is this the identity that belongs to the public key of backup.encrypt?`,
+      { cause },
+    );
+  }
+}
+
+/** age's error for a mistyped identity quotes the secret, so it is not passed on, not even as a cause. */
+function decrypterOf(path: string, identity: string, stored: Readable): Decrypter {
+  const decrypter = new Decrypter();
+  try {
+    decrypter.addIdentity(identity);
+  } catch {
+    stored.destroy();
+    throw new Refusal(
+      "backup-identity",
+      `${path} cannot be decrypted: the identity given for it is not well-formed; is it cut off or mistyped?`,
+    );
+  }
+  return decrypter;
+}
+
+/** The same as a plain tar stream. */
+export async function plainTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
+  const bytes = await openArchive(path, options);
+  return isGzipped(path) ? gunzipped(bytes) : bytes;
+}
+
+/** The unpacked bytes; an error of the source becomes one of this stream. */
+export const gunzipped = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
+
+/** node's web streams and the DOM's have one shape and two types. */
+export const toWebStream = (stream: Readable): globalThis.ReadableStream<Uint8Array> => Readable.toWeb(stream);
+
+async function identityIn(path: string, file: string | undefined): Promise<string> {
+  if (file === undefined)
+    throw new Refusal(
+      "backup-identity",
+      `${path} is encrypted: name the identity file of backup.encrypt's key (backup.identity in the configuration, or age -d -i <file> by hand)`,
+    );
+  const text = await readFile(file, "utf8").catch((cause: unknown) => {
+    throw new Refusal(
+      "backup-identity",
+      `the identity file ${file} cannot be read (${cause instanceof Error ? cause.message : ""})`,
+    );
+  });
+  const key = /^AGE-SECRET-KEY-[A-Z0-9-]+$/m.exec(text)?.[0];
+  if (key === undefined)
+    throw new Refusal("backup-identity", `${file} holds no age identity (a line AGE-SECRET-KEY-1…)`);
+  return key;
+}

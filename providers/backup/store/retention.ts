@@ -1,0 +1,147 @@
+/** Removes expired backups, on this machine and on the hosts. Files with names of another form are never touched. */
+import { rm } from "node:fs/promises";
+import { posix } from "node:path";
+import { z } from "zod";
+import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/shell.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { type RemoteHost, askHost } from "../../remote/host/host.ts";
+import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, sparedSets } from "../retention.ts";
+import { type ListedBackup, backupSetsOf, backupsAmong, isCompleteSet } from "../sets.ts";
+import { manifestPath, readManifest } from "./local-archive.ts";
+import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
+
+export interface PruneOptions extends RetentionPolicy {
+  /** The folder of all backups on this machine. */
+  readonly archive: string;
+  /** The same on the hosts. */
+  readonly directory: string;
+  /** Called only for hosts that have a file in this run's set. */
+  readonly host: (name: string) => RemoteHost;
+  readonly say: (text: string) => void;
+  /** Reports what an administrator has to look into. */
+  readonly warn: (text: string) => void;
+}
+
+/** Does nothing unless this run's set is complete. A host that fails is reported, and the others are still pruned. */
+export async function removeExpiredBackups(options: PruneOptions): Promise<void> {
+  const stored = await storedBackups(options.archive);
+  const current = (await checkBackups(stored.filter(({ set }) => set === options.current))).filter(
+    ({ verified }) => verified,
+  );
+  if (!isCompleteSet({ files: current })) {
+    options.say("this run's set is not complete yet, so no old backup is removed");
+    return;
+  }
+  const local = await checkBackups(relevantFiles(await ofThisCluster(stored, current, options), current));
+  warnOfUncounted(local, options);
+  for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
+    if (!hasManifestSize) continue;
+    // The archive goes first: without its manifest it would never be removed.
+    await rm(archive, { force: true });
+    await rm(manifestPath(archive), { force: true });
+    options.say(`removed ${archive}`);
+  }
+  const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
+  const remote = (await Promise.all(hosts.map((host) => listCopies(host, local, options)))).flat();
+  const expired = expiredBackups(remote, { ...options, spared: sparedSets(local, options) });
+  await Promise.all(hosts.map((host) => removeCopies(host, expired, options)));
+}
+
+const snapshotManifest = z.object({ clusterId: z.string() });
+
+async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | undefined> {
+  const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
+  return snapshot && snapshotManifest.safeParse(await readManifest(snapshot.archive)).data?.clusterId;
+}
+
+/**
+ * Two stacks of a project share `./backups` by default, and one must never remove the other's snapshots. A set is ours if
+ * it has a host or etcd's cluster id in common with this run's: hosts get replaced, and a restore changes the id.
+ */
+async function ofThisCluster(
+  stored: readonly ListedBackup[],
+  current: readonly ListedBackup[],
+  { archive, now, warn }: PruneOptions,
+): Promise<ListedBackup[]> {
+  const [hosts, ownId] = [new Set(current.map(({ host }) => host)), await clusterIdOf(current)];
+  const own: ListedBackup[] = [];
+  const foreign: string[] = [];
+  for (const { name, files } of backupSetsOf(stored, now)) {
+    const sharesHost = files.some(({ host }) => hosts.has(host));
+    const id = sharesHost ? undefined : await clusterIdOf(files);
+    if (sharesHost || (id !== undefined && id === ownId)) own.push(...files);
+    else if (id !== undefined) foreign.push(name);
+  }
+  if (foreign.length > 0)
+    warn(
+      `${archive} also has sets of another cluster: ${firstOfList(foreign, 3)}. They are left alone, but a drill may ` +
+        "pick one. Give each stack its own backup.archive.",
+    );
+  return own;
+}
+
+/** Leaves out the old archives of retired hosts: they neither count nor expire, so they need not be read. */
+function relevantFiles(stored: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
+  const series = new Set(current.map(seriesOf));
+  const withSnapshot = new Set(stored.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
+  return stored.filter((file) => series.has(seriesOf(file)) || withSnapshot.has(file.set));
+}
+
+function warnOfUncounted(local: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
+  const ahead = backupSetsOf(local, now).flatMap(({ name, isAhead }) => (isAhead ? name : []));
+  if (ahead.length > 0)
+    warn(
+      `${archive} has sets that are dated in the future: ${firstOfList(ahead, 3)}. They are not counted and not removed. ` +
+        "Check this machine's clock; if it is right, delete their files here and on the hosts.",
+    );
+  const damaged = local.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
+  if (damaged.length > 0)
+    warn(
+      `These files do not match their manifests, and do not count as backups: ${firstOfList(damaged, 3)}. ` +
+        "Check this machine's disk, then delete them.",
+    );
+}
+
+/**
+ * A host's copy was verified when it got its name, and is not read again: that would load etcd's disk every night. It
+ * counts unless its size has changed, or the copy on this machine is damaged.
+ */
+async function listCopies(
+  host: RemoteHost,
+  local: readonly CheckedBackup[],
+  { directory, warn }: PruneOptions,
+): Promise<BackupCopy[]> {
+  const folder = posix.join(directory, host.name);
+  const sizes = await askHost(host, listBackupsScript(folder), { what: `listing ${folder}`, deadline: 60 }, parseSizes);
+  if ("unreachable" in sizes) {
+    warn(`Old backups on ${host.name} were not removed: ${sizes.unreachable}`);
+    return [];
+  }
+  const twins = new Map(local.map((file) => [posix.basename(file.archive, ".age"), file]));
+  const names = [...sizes.keys()].filter((name) => !name.endsWith(".age"));
+  return backupsAmong(names, folder, host.name).map((file) => {
+    const name = posix.basename(file.archive);
+    const [bytes, twin] = [sizes.get(name), twins.get(name)];
+    return { ...file, verified: twin === undefined ? bytes !== 0 : twin.verified && twin.plainBytes === bytes };
+  });
+}
+
+const parseSizes = (stdout: string): Map<string, number> =>
+  new Map([...stdout.matchAll(/(?<=^|\0)(\d{1,15}) ([^\0]+)\0/g)].map(([, bytes, name = ""]) => [name, Number(bytes)]));
+
+/** So many paths fit into one command. */
+const removedAtOnce = 100;
+
+async function removeCopies(host: RemoteHost, expired: readonly BackupCopy[], options: PruneOptions): Promise<void> {
+  const paths = expired.filter((file) => file.host === host.name).map(({ archive }) => archive);
+  try {
+    for (let at = 0; at < paths.length; at += removedAtOnce) {
+      const some = paths.slice(at, at + removedAtOnce);
+      await host.run(removeBackupsScript(some), { what: "removing old backups", deadline: 300 });
+      for (const path of some) options.say(`${host.name}: removed ${path}`);
+    }
+  } catch (error) {
+    options.warn(`Old backups on ${host.name} were not removed: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,32 @@
+/** The backups need room on the hosts and on this machine, a usable key if they are encrypted, and namespaces if they are booted. */
+import { isReachable } from "../cluster/host/facts.ts";
+import { allWithRole } from "../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../engine/model/check-result.ts";
+import { sumOf } from "../formats/collections.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+
+const inMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+
+/** Asks for twice the room needed: on each host that is backed up, and here for the copies of all. */
+export const checkBackupRoom: PreflightCheck = (world, change) => {
+  const { archive, directory } = change.settings.backup;
+  const needs = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {
+    const facts = world.hosts[name];
+    if (!isReachable(facts)) return [];
+    const data = facts.etcd?.status?.dbSize ?? 0;
+    return [{ name, free: facts.freeForBackup, need: 2 * facts.backupNeed + 2 * data, files: facts.backupNeed, data }];
+  });
+  const here = 2 * (sumOf(needs, (host) => host.files) + Math.max(0, ...needs.map((host) => host.data)));
+  const { freeForArchive, keyFlaw, drillFlaw } = world.local;
+  const refusals: Refusal[] = [];
+  const requireRoom = (name: string, folder: string, free: number | undefined, need: number, or = ""): void => {
+    if (free === undefined || free >= need) return;
+    const lack = `${inMebibytes(free)} are free for backups below ${folder} and ${inMebibytes(need)} are needed`;
+    refusals.push(new Refusal("no-room", `${name}: ${lack}: make room first${or}`, { about: name }));
+  };
+  for (const { name, free, need } of needs) requireRoom(name, directory, free, need);
+  requireRoom("this machine", archive, freeForArchive, here, ", or name another backup.archive");
+  if (keyFlaw !== undefined) refusals.push(new Refusal("backup-encrypt", keyFlaw));
+  if (drillFlaw !== undefined) refusals.push(new Refusal("drill-impossible", drillFlaw));
+  return { refusals };
+};

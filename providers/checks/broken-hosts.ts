@@ -1,0 +1,66 @@
+/** Staying hosts that are broken. Each gets one refusal; other checks keep quiet about its consequences. */
+import { type ObservedMember, decideRemovals } from "../cluster/etcd/quorum.ts";
+import { type HostAddresses, isReachable } from "../cluster/host/facts.ts";
+import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.ts";
+import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
+import { type Change, type World, memberDownRisk } from "../engine/model/world.ts";
+import { isEtcdApart } from "../formats/roles.ts";
+import { missingRisks, unlessRefused } from "../formats/text/refusal.ts";
+
+/** By declared name. */
+export interface BrokenHosts {
+  readonly silent: ReadonlySet<string>;
+  /** Hosts whose member of etcd does not answer or commits nothing, the silent ones included. */
+  readonly etcd: ReadonlySet<string>;
+  /** Masters whose API is not ready; the silent ones included. */
+  readonly api: ReadonlySet<string>;
+}
+
+export function brokenHosts(world: World, change: Change): BrokenHosts {
+  const among = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
+    new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
+  return {
+    silent: among(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
+    etcd: among(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
+    api: among(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
+  };
+}
+
+/** The members as they would be with these repaired: what still speaks against a removal then has another cause. */
+export const asRepaired = (
+  members: readonly ObservedMember[],
+  isReported: (member: ObservedMember) => boolean,
+): ObservedMember[] =>
+  members.map((member) => (isReported(member) ? { ...member, started: true, healthy: true } : member));
+
+const memberCountRisks = ["below-three-masters", "even-members"];
+
+/**
+ * Continues a sentence that says "repair it": the broken masters may be retired instead. Empty if the quorum does not
+ * allow that, if etcd has hosts of its own, and before the cluster is adopted.
+ */
+export function orRetireInstead(world: World, change: Change, before: HostAddresses | undefined): string {
+  const broken = brokenHosts(world, change);
+  const some = [...broken.etcd];
+  const view = stayingEtcd(world, change);
+  const members = view && unlessRefused(() => observedMembers(world, change, view.etcd));
+  if (members === undefined || isEtcdApart(stayingHosts(change)) || some.some((name) => before?.[name] === undefined))
+    return "";
+  const reasonsWith = (acknowledge: readonly string[]) =>
+    decideRemovals({ members, leaving: some, acknowledge }).reasons;
+  if (some.length === 0 || reasonsWith(memberCountRisks).length > 0) return "";
+  const gone = some.filter((name) => broken.silent.has(name)).map((name) => `host-gone:${name}`);
+  const risks = [...missingRisks(reasonsWith([])), ...gone].map((risk) => `\`${risk}\``);
+  const accepted = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
+  return `, or${gone.length === 0 ? "" : ", if the machine is lost for good,"} retire ${some.join(" and ")} instead${accepted}`;
+}
+
+/** Follows a sentence that says "repair it": how to go on without a host's member. Empty where etcd has none of it. */
+export function orWithoutMember(name: string, world: World, change: Change): { text: string; risks: string[] } {
+  if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
+  const out = staysAs(name, change, "master")
+    ? "`etcd: false` in its line takes the member alone out"
+    : `deleting its line retires it${isReachable(world.hosts[name]) ? "" : `, which asks for \`host-gone:${name}\``}`;
+  const risk = memberDownRisk(name);
+  return { text: `. To go on meanwhile, acknowledge \`${risk}\`; ${out}`, risks: [risk] };
+}

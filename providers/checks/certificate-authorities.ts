@@ -1,0 +1,87 @@
+/** A certificate authority on a leaving host must reach a host that stays. */
+import {
+  type Custody,
+  authorityDetails,
+  authorityLost,
+  changeForAuthority,
+  custodyOf,
+  doubledAuthorities,
+  keepersOf,
+} from "../actions/ca-holders.ts";
+import { refuseDistrusted, refuseHandOver } from "../actions/ca-refusals.ts";
+import { isReachable } from "../cluster/host/facts.ts";
+import { isLeaving, leavesAs, leavingHostNames, membersDown } from "../engine/model/change-hosts.ts";
+import { type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
+import { nobodyLeaves } from "../engine/model/planner.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
+import { isStillNamed } from "./reaching-the-hosts/unreachable.ts";
+
+/** Without an authority no node or member can ever be added, so its loss is a risk to acknowledge. */
+export const checkAuthorities: PreflightCheck = (world, whole) => {
+  const judgements = (["openshift", "etcd"] as const).map((name) => {
+    const change = changeForAuthority(whole, name);
+    const custody = custodyOf(world, change, name);
+    return {
+      refusals: [...refuseHandOver(world, change, custody), ...refuseLostAuthority(world, change, custody)],
+      notes: authorityCustodyNotes(world, change, custody),
+    };
+  });
+  const { refusals, notes } = joinJudgements(judgements);
+  const left = notes.includes(newAuthorityNote)
+    ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
+    : [];
+  return { refusals, notes, left };
+};
+
+/** Nobody has it any more, and a host that might have had it cannot be asked. */
+function refuseLostAuthority(world: World, change: Change, { name, held, holder, order }: Custody): Refusal[] {
+  if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
+  // the first of [etcd] has it, and is to come back
+  if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
+  const { what } = authorityDetails[name];
+  const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
+  return leavingHostNames(change)
+    .filter((host) => !isReachable(world.hosts[host]) && isStillNamed(host, world, change, undefined))
+    .map((host) => {
+      const encrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
+      const isLocked = encrypted && change.settings.backup.identity === undefined;
+      const remedy = isLocked
+        ? `archives in ${folder(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
+        : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${authorityLost}\``;
+      return new Refusal(
+        isLocked ? "archive-encrypted" : "authority-lost",
+        `${host} cannot be asked and no ${leavesAs(host, change, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
+        { about: `${host} ${name}`, risks: isLocked ? [] : [authorityLost] },
+      );
+    });
+}
+
+const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(authorityLost);
+
+const newAuthorityNote =
+  "etcd has no certificate authority any more: until there is a new one, no member can be added and no certificate of etcd renewed";
+
+function authorityCustodyNotes(world: World, change: Change, custody: Custody): string[] {
+  const { order, holder, name } = custody;
+  const staying = keepersOf(change, name);
+  const { what, group } = authorityDetails[name];
+  const nobody = nobodyLeaves(change);
+  const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
+  const unanswered = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const isLost =
+    name === "etcd" && holder === undefined && custody.held.length === 0 && !nobody && isLossAccepted(change);
+  const notes = isLost ? [newAuthorityNote] : [];
+  if (nobody) notes.push(...doubledAuthorities(custody), ...refusalTexts(refuseDistrusted(world, change, custody)));
+  if (holder === undefined) return notes;
+  if (holder.host in staying && !isLeaving(first, change) && holder.host !== firstStaying)
+    notes.push(
+      `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
+    );
+  const isOnHost = holder.made === undefined && holder.archive === undefined;
+  if (unanswered !== undefined && isOnHost && isStillNamed(unanswered, world, change, undefined))
+    notes.push(
+      `${unanswered} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
+    );
+  return notes;
+}

@@ -1,0 +1,53 @@
+/** Reports masters that are degraded or cordoned, and refuses a change that needs controllers when none would run. */
+import { ifReachable } from "../cluster/host/facts.ts";
+import { controllersPod } from "../cluster/paths.ts";
+import {
+  adoptedMasters,
+  hasOperation,
+  leavingMasters,
+  rejoiningMasters,
+  stayingMasters,
+} from "../engine/model/change-hosts.ts";
+import type { Judgement, PreflightCheck } from "../engine/model/check-result.ts";
+import { type MasterFault, formatFault } from "../engine/model/health/fault.ts";
+import { cordonedMasters, findMasterFaults } from "../engine/model/health/health.ts";
+import { nodeNameOf } from "../engine/model/identity.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { sh } from "../formats/text/quote.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+
+export const checkDegradedMasters: PreflightCheck = (world, change) => {
+  const isFixedByChange = ({ master, part }: MasterFault): boolean =>
+    (part === "member" && rejoiningMasters(change).includes(master)) ||
+    (part === "pool" && adoptedMasters(change).includes(master));
+  const faults = findMasterFaults(world, change);
+  return {
+    ...judgeRemainingControllers(faults, world, change),
+    degraded: faults.filter((fault) => !isFixedByChange(fault)),
+  };
+};
+
+/** Without controllers, evicted pods are not replaced. Repairs of etcd and returns are never held up by this. */
+function judgeRemainingControllers(all: readonly MasterFault[], world: World, change: Change): Partial<Judgement> {
+  if (leavingMasters(change).length === 0 && !hasOperation(change, "nodeRemoval")) return {};
+  const masters = stayingMasters(change);
+  const faults = all.filter(({ part }) => part === "controllers");
+  if (masters.length === 0 || faults.length < masters.length) return {};
+  const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
+  const refusals = [new Refusal("no-controllers", text)];
+  // controllers exit when their API restarts, and the kubelet starts them again
+  const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
+  return mayStart ? { passing: refusals } : { refusals };
+}
+
+/** A cluster whose masters are all unschedulable is set up that way, and needs no advice. */
+export const checkCordonedMasters: PreflightCheck = (world, change) => {
+  const cordoned = cordonedMasters(world, change);
+  if (cordoned.length === stayingMasters(change).length) return {};
+  return {
+    left: cordoned.map(
+      (name) =>
+        `${name} is cordoned: to schedule pods on it, run \`${sh`oc adm uncordon ${nodeNameOf(name, change)}`}\``,
+    ),
+  };
+};

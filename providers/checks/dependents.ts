@@ -1,0 +1,112 @@
+/** Reports what depends on each host that is being retired, and refuses an unacknowledged loss. */
+import { formatTakenIp, planEgressRestore } from "../actions/remembered-egress.ts";
+import { ifReachable } from "../cluster/host/facts.ts";
+import { isManifestDisabled } from "../cluster/master/facts.ts";
+import { controllersPod } from "../cluster/paths.ts";
+import { type Ledger, isUnfinished, listOperations, updateOperations } from "../engine/ledger/ledger.ts";
+import { leavesAs, returningHosts } from "../engine/model/change-hosts.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
+import type { Dependents, Loss } from "../engine/model/dependent.ts";
+import { nodeNameOf } from "../engine/model/identity.ts";
+import { hasMember } from "../engine/model/members.ts";
+import { isLeavingNode } from "../engine/model/nodes.ts";
+import { type Change, type World, isBeyondDraining } from "../engine/model/world.ts";
+import { groupBy } from "../formats/collections.ts";
+import { escapeControls } from "../formats/text/quote.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+import { isCordonedOrOutOfPool } from "../resources/node-drain/plan.ts";
+import { findDependents, hostsToCheck } from "./dependents/dependents.ts";
+
+/** The hosts whose retirement an earlier run has accepted. */
+export const resumedRetirements = (stored: Ledger): string[] =>
+  listOperations(stored).flatMap(({ name, operation }) =>
+    operation.direction === "out" && isUnfinished(operation) ? [name] : [],
+  );
+
+export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<Judgement> =>
+  joinJudgements(hostsToCheck(change).map((name) => judgeHost(name, world, change, resumed.includes(name))));
+
+/**
+ * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
+ * begun, earlier findings are kept: an evicted pod no longer shows the data that it has left behind.
+ * @param change with the leaving nodes among its leaving hosts
+ */
+export function withRecordedDependents(
+  ledger: Ledger,
+  world: World,
+  change: Change,
+  resumed: readonly string[],
+): Ledger {
+  const names = new Set(hostsToCheck(change));
+  return updateOperations(ledger, ({ name, operation }) => {
+    if (!names.has(name) || operation.direction !== "out" || operation.state !== "open") return undefined;
+    const earlier = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
+    const dependents = [
+      ...new Set([...(earlier ?? []), ...formatDependents(name, findDependents(name, world, change))]),
+    ];
+    return { dependents: dependents.length > 0 ? dependents : undefined };
+  });
+}
+
+const formatDependents = (name: string, { found, unchecked }: Dependents): string[] =>
+  [...found.map(({ relation }) => `${name} ${relation}`), ...unchecked.map(({ text }) => text)].map((line) =>
+    escapeControls(line),
+  );
+
+function judgeHost(name: string, world: World, change: Change, isResumed: boolean): Partial<Judgement> {
+  const { found, unchecked } = findDependents(name, world, change);
+  const isGone = isBeyondDraining(name, world, change);
+  const hasBegun = hasRetirementBegun(name, world, change, isResumed);
+  // a node can wait half-drained, and the drain itself would take the last router down
+  const stopsBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
+  const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
+    item.loss !== undefined &&
+    !change.settings.acknowledge.includes(item.loss.risk) &&
+    (stopsBegun(item.loss) || !(isGone || hasBegun));
+  const losses = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
+  return {
+    refusals: losses.map((some) => {
+      const relations = some.map(({ relation }) => relation).join("; it ");
+      const remedy = [...new Set(some.map(({ loss }) => loss.remedy))].join("; ");
+      return refuseLoss(`${name} ${relations}`, relations, { ...some[0].loss, remedy });
+    }),
+    passing: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
+    left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),
+    dependents: formatDependents(name, { found, unchecked }),
+  };
+}
+
+/** @param subject with the risk, it identifies the refusal: a router that runs on several leaving hosts gets only one */
+const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss): Refusal =>
+  new Refusal(code, escapeControls(`${text}. First ${remedy}, or acknowledge \`${risk}\``), {
+    about: `${risk} ${subject}`,
+    risks: [risk],
+  });
+
+/**
+ * For a master it takes two signs. An accepted run may have failed before it changed anything, and a cordon or stopped
+ * controllers alone may be an administrator's doing.
+ */
+function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
+  const facts = ifReachable(world.hosts[name]);
+  if (!leavesAs(name, change, "node"))
+    return hasMember(name, world, change) === false || (isResumed && facts?.etcd?.healthy !== true);
+  if (ifReachable(world.cluster)?.nodes.every((node) => node.name !== name)) return true;
+  if (isLeavingNode(name, change)) return isResumed;
+  const areControllersOff = facts !== undefined && isManifestDisabled(facts, controllersPod.manifest);
+  return [isResumed, areControllersOff, isCordonedOrOutOfPool(name, world, change)].filter(Boolean).length >= 2;
+}
+
+/** Reports the egress IPs that a returning master does not get back. */
+export const checkReturningEgress: PreflightCheck = (world, change) =>
+  joinJudgements(
+    Object.entries(returningHosts(change)).map(([name, master]) => {
+      if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
+      if ("unknown" in world.egress) {
+        const text = `could not check whether the egress IPs of ${name} are free (${world.egress.unknown}); make \`oc get hostsubnets,netnamespaces\` work first`;
+        return { passing: [new Refusal("egress-unanswered", text, { about: name })] };
+      }
+      const { taken } = planEgressRestore(nodeNameOf(name, change), master.egress, world.egress);
+      return { notes: taken.map((ip) => `${name}: ${formatTakenIp(ip)}`) };
+    }),
+  );

@@ -1,0 +1,167 @@
+/** The data that a host serves or stores. A drain moves none of it. */
+import { firstFew, hasPodEnded, namespacedName } from "../../actions/drain/dry-run.ts";
+import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { PodFacts } from "../../cluster/api/facts.ts";
+import type { StorageFacts } from "../../cluster/api/storage.ts";
+import type { PersistentVolume, RemoteSources } from "../../cluster/api/volumes.ts";
+import { ifKnown, ifReachable } from "../../cluster/host/facts.ts";
+import { leavesAs } from "../../engine/model/change-hosts.ts";
+import { type Dependent, type Dependents, type Loss, joinDependents } from "../../engine/model/dependent.ts";
+import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
+import { serverMatcher } from "./server-names.ts";
+
+export function findStoredData(name: string, world: World, change: Change): Dependents {
+  const { storage, room } = world;
+  if (storage === undefined) return joinDependents([]);
+  const ofPods = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
+  const parts = [...ofPods, findStorageGroups(name, world, change)].map((found) => ({ found }));
+  const unlisted =
+    room !== undefined && "unknown" in room
+      ? [
+          {
+            text: `could not list the pods (${room.unknown}), so their hostPath mounts, routers and registries were not checked`,
+          },
+        ]
+      : [];
+  if ("unknown" in storage) {
+    const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volumes-unanswered" } as const;
+    const text = `could not check which volumes are on ${name} (${storage.unknown})`;
+    return joinDependents([...parts, { unchecked: [{ text, loss }, ...unlisted] }]);
+  }
+  const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
+  return joinDependents([...volumes, ...parts, { unchecked: unlisted }]);
+}
+
+const dataLoss = (name: string, remedy = "move the data to another host"): Loss => ({
+  code: "replicas-stored",
+  risk: `lost-replicas:${name}`,
+  remedy,
+});
+
+const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" ? name : `${name} (${claim})`);
+
+/** `the NFS volume pv-1 (demo/data)`, or `7 NFS volumes: pv-1, …`. */
+const listVolumes = (kind: string, names: readonly string[]): string =>
+  names.length === 1 ? `the ${kind} volume ${names.join()}` : `${names.length} ${kind} volumes: ${firstFew(names)}`;
+
+const podsOf = ({ room }: World): readonly RoomPod[] => ifKnown(room)?.pods ?? [];
+
+/** Volumes that are mounted over the network from this host. */
+export function findServedVolumes(
+  name: string,
+  storage: StorageFacts,
+  world: World,
+  change: Change,
+): Partial<Dependents> {
+  const isThisHost = serverMatcher(name, storage, world, change);
+  const isRemote = ({ servers, glusterEndpoints }: RemoteSources): boolean =>
+    servers.length + glusterEndpoints.length > 0;
+  const volumes = [
+    ...storage.volumes.filter(isRemote).map((volume) => ({ ...volume, shown: volumeName(volume) })),
+    ...podsOf(world)
+      .filter((pod) => isRemote(pod.volumes))
+      .map((pod) => ({ ...pod.volumes, shown: `of the pod ${namespacedName(pod)}` })),
+  ];
+  const servers = volumes.flatMap(({ shown, servers: some }) => some.map((server) => ({ shown, ...server })));
+  const served = groupBy(
+    servers.filter(({ host }) => isThisHost(host)),
+    ({ protocol }) => protocol,
+  );
+  const found = [...served].map(([protocol, some]): Dependent => {
+    const names = [...new Set(some.map(({ shown }) => shown))];
+    const remedy = protocol === "Ceph" ? "replace this Ceph monitor in the volumes" : undefined;
+    return { relation: `serves ${listVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
+  });
+  const hasHost = (endpoints: string): boolean => (storage.endpoints.get(endpoints) ?? []).some((ip) => isThisHost(ip));
+  const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(hasHost));
+  if (gluster.length > 0) {
+    const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHost)))];
+    const edit = `replace the address of ${name} in the Endpoints ${firstFew(endpoints)} (\`oc edit endpoints\`; heketi does not update them)`;
+    found.push({
+      relation: `serves ${listVolumes(
+        "GlusterFS",
+        gluster.map(({ shown }) => shown),
+      )}`,
+      loss: dataLoss(name, `${glusterRemedy}, then ${edit}`),
+      followUp: edit,
+    });
+  }
+  const unresolved = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
+  const text = `could not resolve the storage server ${firstFew(unresolved)}: check that it is not another name of a host that is being retired`;
+  return { found, unchecked: unresolved.length === 0 ? [] : [{ text }] };
+}
+
+const glusterRemedy = "move its bricks (`heketi-cli node disable`, then `heketi-cli node remove`)";
+
+function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World, change: Change): Partial<Dependents> {
+  if (!leavesAs(name, change, "node")) return {};
+  const { certain, possible } = findVolumesOnHost(name, volumes, world, change);
+  const found = [...groupBy(certain, ({ onHost }) => onHost?.kind ?? "")].map(([kind, some]) => ({
+    relation: `has the only copy of ${listVolumes(kind, some.map(volumeName))}`,
+    loss: dataLoss(name, "move the data to another host and delete the volume"),
+  }));
+  const text = `could not find out which host has the data of ${firstFew(possible.map(volumeName))}, since no running pod uses it: check that before you wipe a disk`;
+  return { found, unchecked: possible.length === 0 ? [] : [{ text }] };
+}
+
+function findHostPaths(name: string, world: World, change: Change): Dependent[] {
+  const node = nodeNameOf(name, change);
+  const mounts = podsOf(world)
+    .filter((pod) => pod.node === node && !pod.ending)
+    .flatMap((pod) => dataPathsOf(pod).map((path) => `${namespacedName(pod)} (${path})`));
+  return mounts.length === 0
+    ? []
+    : [{ relation: `has the hostPath data of ${firstFew(mounts)}`, loss: dataLoss(name) }];
+}
+
+const storageProduct =
+  /gluster|ceph-(?:osd|mon)(?!itor)|portworx|^px-|storageos|quobyte|minio|longhorn-manager|nfs-server/;
+const storageClient = /client|csi|exporter|operator|plugin|provisioner|s3/;
+
+/** Other servers are moved by a drain, and their data is found by their volumes. Rook runs Ceph's as Deployments. */
+export const isStorageServer = ({
+  owner,
+  controller,
+  name,
+}: Pick<PodFacts, "owner" | "controller" | "name">): boolean => {
+  const workload = controller || name;
+  const isTiedToHost = owner === "DaemonSet" || workload.includes("ceph-");
+  return isTiedToHost && storageProduct.test(workload) && !storageClient.test(workload);
+};
+
+function findStorageServers(name: string, world: World, change: Change): Dependent[] {
+  const node = nodeNameOf(name, change);
+  const pods = ifReachable(world.cluster)?.pods[name] ?? [];
+  return pods
+    .filter((pod) => !hasPodEnded(pod) && isStorageServer(pod))
+    .map((pod) => {
+      const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
+      // a project's node selector adds labels of the cluster, such as the Node's role
+      const keys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
+      const labels = pod.owner === "DaemonSet" ? keys.map((key) => `${key}-`) : [];
+      const move = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
+      const stop =
+        labels.length === 0 ? "stop that pod" : `stop that pod by \`${sh`oc label node ${node} ${labels}`}\``;
+      return {
+        relation: `runs the storage server ${namespacedName(pod)}`,
+        loss: dataLoss(name, `${move}, then ${stop}`),
+      };
+    });
+}
+
+/** The groups for which openshift-ansible sets up storage. Their exports may have clients outside the cluster. */
+const storageGroups = ["nfs", "glusterfs", "glusterfs_registry"];
+
+function findStorageGroups(name: string, { inventory }: World, change: Change): Dependent[] {
+  const all = unlessRefused(() => ifReachable(inventory)?.texts.read());
+  const isIn = (group: string): boolean =>
+    all?.resolved.groups.has(group) === true &&
+    unlessRefused(() => hostsInGroupOrder(all, group, [identityOf(name, change)]).length) === 1;
+  return storageGroups.filter(isIn).map((group) => ({ relation: `is in the inventory's group [${group}]` }));
+}

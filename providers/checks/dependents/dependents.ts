@@ -1,0 +1,32 @@
+/** What depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
+import { keepsBalancer, leavingHosts, undeclaredLeaving } from "../../engine/model/change-hosts.ts";
+import { type Dependents, joinDependents } from "../../engine/model/dependent.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { findStoredData } from "./data.ts";
+import { findEgressProjects } from "./egress.ts";
+import { findTiedWorkloads } from "./workloads.ts";
+
+/**
+ * The masters, nodes and etcd hosts that give up their Node or their machine. A host that only leaves etcd, or is only
+ * taken out of files, is not one of them.
+ * @param change with the leaving nodes among its leaving hosts
+ */
+export function hostsToCheck(change: Change): string[] {
+  const undeclared = new Set(undeclaredLeaving(change));
+  return Object.entries(leavingHosts(change)).flatMap(([name, { roles }]) =>
+    roles.includes("node") || (roles.length > 0 && undeclared.has(name)) ? [name] : [],
+  );
+}
+
+/** A retirement leaves a declared haproxy on the host running, so nothing is lost by it. */
+const findBalancerClients = (name: string, _world: World, change: Change): Partial<Dependents> =>
+  keepsBalancer(name, change)
+    ? { found: [{ relation: "is still a declared load balancer: do not turn it off or wipe it" }] }
+    : {};
+
+export const findDependents = (name: string, world: World, change: Change): Dependents =>
+  joinDependents(
+    [findBalancerClients, findStoredData, findEgressProjects, findTiedWorkloads].map((find) =>
+      find(name, world, change),
+    ),
+  );

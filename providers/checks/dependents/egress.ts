@@ -1,0 +1,107 @@
+/** Egress IPs. The SDN deletes a HostSubnet with its Node, and drops the traffic of a project whose IP no Node hosts. */
+import { firstFew } from "../../actions/drain/dry-run.ts";
+import type { EgressFacts, EgressProject, HostSubnet } from "../../cluster/api/egress.ts";
+import { type HostEgress, patchSubnetWords } from "../../cluster/api/host-egress.ts";
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { leavesAs } from "../../engine/model/change-hosts.ts";
+import type { Dependent, Dependents, Loss } from "../../engine/model/dependent.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { commonPrefixLength } from "../../formats/addresses.ts";
+import { sh } from "../../formats/text/quote.ts";
+
+export function findEgressProjects(name: string, world: World, change: Change): Partial<Dependents> {
+  const { egress } = world;
+  if (egress === undefined || !leavesAs(name, change, "node")) return {};
+  const risk = `egress-lost:${name}`;
+  if ("unknown" in egress) {
+    const loss: Loss = { code: "egress-unanswered", risk, remedy: "make `oc get hostsubnets,netnamespaces` work" };
+    return { unchecked: [{ text: `could not check the egress IPs of ${name} (${egress.unknown})`, loss }] };
+  }
+  const own = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));
+  if (own === undefined) return {};
+  const remaining = remainingSubnets(egress, world, change);
+  const projects = egress.projects.filter(({ egressIPs }) => egressIPs.some((ip) => own.egressIPs.includes(ip)));
+  const ipsOf = ({ egressIPs }: EgressProject): string[] => egressIPs.filter((ip) => own.egressIPs.includes(ip));
+  const list = (some: readonly EgressProject[]): string =>
+    firstFew(some.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
+  const lost = projects.filter((project) => !remaining.some((subnet) => takesOver(subnet, project)));
+  const kept = projects.filter((project) => !lost.includes(project));
+  const found: Dependent[] = [];
+  if (lost.length > 0) {
+    const leaving = nodesBeingRemoved(change);
+    const sources = egress.subnets.filter((subnet) => leaving.has(subnet.name) && subnet.egressIPs.length > 0);
+    const target = chooseTargets(sources, remaining).get(own);
+    const { release, take } = moveCommands(own, [...new Set(lost.flatMap(ipsOf))], target);
+    const where = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
+    found.push({
+      relation: `hosts the egress IP ${list(lost)}, without which that project's outgoing traffic is dropped`,
+      loss: {
+        code: "egress-lost",
+        risk,
+        remedy: `move it to ${where} (\`${release}\`, then \`${take}\`)`,
+      },
+      followUp: `once the Node of ${name} is deleted, give its egress IPs to ${where}: \`${take}\``,
+    });
+  }
+  if (kept.length > 0) found.push({ relation: `hosts the egress IP ${list(kept)}; a remaining node takes over` });
+  return { found };
+}
+
+/** Those of the Ready Nodes that remain, the masters' last. */
+function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: Change): HostSubnet[] {
+  const byName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
+  return (ifReachable(cluster)?.nodes ?? [])
+    .filter(({ name, ready }) => ready && !leavesAs(name, change, "node"))
+    .toSorted((a, b) => Number(a.master === true) - Number(b.master === true))
+    .flatMap(({ name, called = name }) => byName.get(called) ?? []);
+}
+
+/** 3.11 assigns an IP to a Node with a matching `egressCIDRs` only if the project has no other egress IP. */
+const takesOver = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProject): boolean =>
+  project.egressIPs.some(
+    (ip) =>
+      egressIPs.includes(ip) || (project.egressIPs.length === 1 && egressCIDRs.some((cidr) => isInCidr(ip, cidr))),
+  );
+
+/** The SDN of 3.11 is IPv4 only. */
+function isInCidr(ip: string, cidr: string): boolean {
+  const [network = "", bits = "32"] = cidr.split("/");
+  return (commonPrefixLength(ip, network) ?? -1) >= Number(bits);
+}
+
+/**
+ * Each source gets a target of its own, because a patch replaces the whole list. A Node has either automatically or
+ * manually assigned egress IPs, so the target must be of the same kind.
+ */
+function chooseTargets(sources: readonly HostSubnet[], remaining: readonly HostSubnet[]): Map<HostSubnet, HostSubnet> {
+  const free = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));
+  const targets = new Map<HostSubnet, HostSubnet>();
+  for (const source of sources) {
+    const isSameKind = ({ egressIPs, egressCIDRs }: HostSubnet): boolean =>
+      source.egressCIDRs.length > 0 ? egressCIDRs.length > 0 || egressIPs.length === 0 : egressCIDRs.length === 0;
+    const target = [...free].find((subnet) => isSameKind(subnet) && isInCidr(subnet.hostIP, `${source.hostIP}/24`));
+    if (target === undefined) continue;
+    targets.set(source, target);
+    free.delete(target);
+  }
+  return targets;
+}
+
+function moveCommands(
+  from: HostSubnet,
+  ips: readonly string[],
+  target: HostSubnet | undefined,
+): { release: string; take: string } {
+  const patch = (node: string, fields: Partial<HostEgress>): string => sh`oc ${patchSubnetWords(node, fields)}`;
+  const { name = "OTHER-NODE", egressIPs = [], egressCIDRs = [] } = target ?? {};
+  return from.egressCIDRs.length > 0
+    ? {
+        release: patch(from.name, { egressCIDRs: [], egressIPs: [] }),
+        take: patch(name, { egressCIDRs: [...new Set([...egressCIDRs, ...from.egressCIDRs])] }),
+      }
+    : {
+        release: patch(from.name, { egressIPs: from.egressIPs.filter((ip) => !ips.includes(ip)) }),
+        take: patch(name, { egressIPs: [...egressIPs, ...ips] }),
+      };
+}

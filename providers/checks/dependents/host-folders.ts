@@ -1,0 +1,81 @@
+/** Data in a host's own folders: `local` and `hostPath` volumes, and the `hostPath` mounts of workloads. */
+import { staysOnNode } from "../../actions/drain/dry-run.ts";
+import type { RoomNode, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import { type HostPath, type PersistentVolume, meetsNodeTerms } from "../../cluster/api/volumes.ts";
+import { ifKnown, ifReachable } from "../../cluster/host/facts.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+
+/** Runtime state, logs, devices and the host's own settings. */
+const systemPath =
+  /^\/(?:run|var\/run|var\/log|dev|sys|proc|(?:usr\/)?lib\/modules|usr\/share\/zoneinfo|etc\/(?:localtime|timezone|machine-id|hostname|hosts|resolv\.conf))(?:\/|$)/;
+
+const mayHoldData = ({ path, type }: HostPath): boolean =>
+  !systemPath.test(path) && !/\.sock(?:et)?$/.test(path) && !["Socket", "CharDevice", "BlockDevice"].includes(type);
+
+/** The folders on its host in which a workload keeps data. Static pods and DaemonSets belong to the host. */
+export const dataPathsOf = (pod: RoomPod): string[] =>
+  staysOnNode(pod) ? [] : [...new Set(pod.volumes.writablePaths.filter(mayHoldData).map(({ path }) => path))];
+
+/** A `local` volume may be a whole disk, with a path under /dev. */
+const isOnSomeHost = ({ onHost }: PersistentVolume): boolean =>
+  onHost !== undefined && (onHost.kind === "local" || mayHoldData(onHost));
+
+type LabelledNode = Pick<RoomNode, "name" | "labels">;
+
+/** From the cluster's own facts, which are there even if the pods could not be listed. */
+function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {
+  return (
+    ifKnown(room)?.nodes ??
+    (ifReachable(cluster)?.nodes ?? []).map(({ name, called = name, marks }) => ({
+      name: called,
+      labels: new Map((marks?.labels ?? []).map((label) => label.split("=") as [string, string])),
+    }))
+  );
+}
+
+export interface VolumesOnHost {
+  readonly certain: readonly PersistentVolume[];
+  /** Claimed volumes that may be on this host or on a remaining one. */
+  readonly possible: readonly PersistentVolume[];
+}
+
+/**
+ * A volume is on a host if a workload there writes to it, or if its node affinity or its provisioner's record allows
+ * this host and no remaining one.
+ */
+export function findVolumesOnHost(
+  name: string,
+  volumes: readonly PersistentVolume[],
+  world: World,
+  change: Change,
+): VolumesOnHost {
+  const called = nodeNameOf(name, change);
+  const nodes = labelledNodes(world);
+  const leaving = nodesBeingRemoved(change);
+  const remaining = nodes.filter((node) => !leaving.has(node.name));
+  // a deleted Node had at least this label
+  const own = nodes.find((node) => node.name === called) ?? {
+    name: called,
+    labels: new Map([["kubernetes.io/hostname", called]]),
+  };
+  const usesByClaim = groupBy(
+    (ifKnown(world.room)?.pods ?? [])
+      .filter((pod) => pod.node !== "" && !staysOnNode(pod))
+      .flatMap(({ node, volumes: { claims } }) => claims.map((claim) => ({ node, ...claim }))),
+    (use) => use.name,
+  );
+  const nodeNames = new Set([called, ...nodes.map((node) => node.name)]);
+  const locate = ({ claim, affinity, hints }: PersistentVolume): keyof VolumesOnHost | undefined => {
+    const uses = usesByClaim.get(claim) ?? [];
+    if (uses.some(({ node, isWritable }) => node === called && isWritable)) return "certain";
+    const recorded = affinity.length > 0 ? [] : hints.filter((hint) => nodeNames.has(hint));
+    if (recorded.length > 0) return recorded.includes(called) ? "certain" : undefined;
+    if (!meetsNodeTerms(affinity, own)) return undefined;
+    if (!remaining.some((node) => meetsNodeTerms(affinity, node))) return "certain";
+    return claim !== "" && uses.length === 0 ? "possible" : undefined;
+  };
+  const located = groupBy(volumes.filter(isOnSomeHost), locate);
+  return { certain: located.get("certain") ?? [], possible: located.get("possible") ?? [] };
+}

@@ -1,0 +1,56 @@
+/** Workloads that stop for good with a host: the last pod of a router or the registry, and pods that cannot move. */
+import { isRouterOrRegistryPod, isRouterPod, rehearseRoom, workloadNameOf } from "../../actions/drain/capacity.ts";
+import { namespacedName, staysOnNode } from "../../actions/drain/dry-run.ts";
+import type { RoomFacts, RoomPod } from "../../cluster/api/capacity-facts.ts";
+import { ifKnown } from "../../cluster/host/facts.ts";
+import type { Dependent, Dependents } from "../../engine/model/dependent.ts";
+import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+
+const workloadOf = (pod: RoomPod): string => namespacedName({ namespace: pod.namespace, name: workloadNameOf(pod) });
+
+export function findTiedWorkloads(name: string, { room }: World, change: Change): Partial<Dependents> {
+  const facts = ifKnown(room);
+  if (facts === undefined) return {};
+  const node = nodeNameOf(name, change);
+  const own = facts.pods.filter(
+    (pod) => pod.node === node && !pod.ending && (pod.pinned || isRouterOrRegistryPod(pod)),
+  );
+  return {
+    found: [...groupBy(own, workloadOf).values()].flatMap(([pod]) =>
+      pod.pinned ? [pinnedWorkload(pod)] : lastProvider(pod, facts, change),
+    ),
+  };
+}
+
+function pinnedWorkload(pod: RoomPod): Dependent {
+  const remedy = `remove or change nodeName in the template of ${workloadOf(pod)}`;
+  return {
+    relation: `runs ${namespacedName(pod)}, which cannot move: its template has nodeName ${pod.node}`,
+    loss: { code: "pod-pinned", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
+    followUp: remedy,
+  };
+}
+
+/** Empty if a pod of the same router or registry is ready on a remaining host, or can be scheduled on one. */
+function lastProvider(pod: RoomPod, facts: RoomFacts, change: Change): Dependent[] {
+  const { moving, unplaced } = rehearseRoom(facts, change);
+  const leaving = nodesBeingRemoved(change);
+  const isPeer = (other: RoomPod): boolean =>
+    other.namespace === pod.namespace && workloadOf(other) === workloadOf(pod);
+  // a remaining pod that is not ready does not replace one that is
+  const stays = (other: RoomPod): boolean =>
+    (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);
+  const stuck = unplaced.filter((other) => isPeer(other.pod));
+  if (facts.pods.some((other) => stays(other) && isPeer(other)) || moving.filter(isPeer).length > stuck.length)
+    return [];
+  const why = stuck[0]?.why ?? (staysOnNode(pod) ? "no remaining host has a ready pod of it" : "it has no controller");
+  const remedy = `give ${workloadOf(pod)} a remaining host`;
+  return [
+    {
+      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}, of which no pod would run any more: ${why}`,
+      loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
+    },
+  ];
+}

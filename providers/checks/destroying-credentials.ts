@@ -1,0 +1,90 @@
+/** Credentials are destroyed only on the very machine that left, once it is out of the cluster and switched off. */
+import { isReachable } from "../cluster/host/facts.ts";
+import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
+import { isLeaving, leavingHosts } from "../engine/model/change-hosts.ts";
+import { successorOf } from "../engine/model/declared-hosts.ts";
+import { membersFitting, stayingEtcd } from "../engine/model/members.ts";
+import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
+import { canonicalAddress } from "../formats/addresses.ts";
+import { escapeControls } from "../formats/text/quote.ts";
+
+export interface DestructionFacts {
+  readonly world: World;
+  readonly change: Change;
+  /** Who the hosts were at the last `up`. */
+  readonly known: RememberedHosts;
+  /** Machine id of the computer that this runs on; empty where it has none. */
+  readonly here: string;
+}
+
+/** @returns why not; undefined: it may be done */
+export function objectionToDestroying(name: string, judged: DestructionFacts): string | undefined {
+  const facts = judged.world.hosts[name];
+  if (!isReachable(facts)) return `it could not be asked (${facts?.unreachable ?? "it was not looked at"})`;
+  return ofMachine(name, facts, judged) ?? ofCluster(name, judged) ?? ofHost(facts) ?? ofBalancer(name, judged);
+}
+
+/** A haproxy that stays on the host may use the master's certificates, and could not be reloaded without them. */
+function ofBalancer(name: string, { world }: DestructionFacts): string | undefined {
+  const facts = world.balancers[name];
+  if (facts === undefined) return undefined;
+  if (!isReachable(facts)) return `its load balancer could not be checked (${facts.unreachable})`;
+  const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
+  return file && `its haproxy uses files in /etc/origin or /etc/etcd, according to ${file.path}`;
+}
+
+/** It is the one that left, and no other that is in use. */
+function ofMachine(
+  name: string,
+  { identity }: MasterFacts,
+  { world, change, known, here }: DestructionFacts,
+): string | undefined {
+  const machine = known[name]?.machine;
+  if (machine === undefined)
+    return "its machine id was never seen, so nobody can tell whether it is the master that left";
+  if (identity.machineId !== machine)
+    return `another machine answers there: its machine id is ${escapeControls(identity.machineId)}, and was ${machine}`;
+  if (machine === here) return "pulumi runs on it, so its archive is not off the host";
+  const taker = successorOf(name, change);
+  if (taker !== undefined)
+    return `${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}`;
+  const others = [
+    ...Object.entries<object>(world.hosts),
+    ...Object.entries<object>(world.balancers),
+    ...Object.entries<object>(world.nodes),
+  ];
+  const twin = others.find(
+    ([other, facts]) =>
+      !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === machine,
+  );
+  return twin === undefined
+    ? undefined
+    : `${twin[0]} has the same machine id, so nobody can tell which of the two answers`;
+}
+
+/** A cluster that cannot be asked is an objection too. */
+function ofCluster(name: string, { world, change }: DestructionFacts): string | undefined {
+  const { cluster } = world;
+  const view = stayingEtcd(world, change);
+  if (view === undefined || !isReachable(cluster) || cluster.unknown.length > 0)
+    return "no master that stays could say whether the cluster still has it";
+  const [member] = membersFitting(name, change, view.etcd.members);
+  if (member !== undefined) return `it is still the etcd member ${member.id}`;
+  if (cluster.nodes.some((node) => node.name === name)) return "its Node is still there";
+  const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
+  const serves = cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address);
+  return serves ? "its API is still among the addresses of the kubernetes service" : undefined;
+}
+
+const controlPlaneManifests = ["apiserver.yaml", "controller.yaml", "etcd.yaml"];
+
+function ofHost(facts: MasterFacts): string | undefined {
+  const { pods, listeners, nodeService } = facts;
+  if (hasEtcdService(facts)) return "its etcd service is not off";
+  const [manifest] = controlPlaneManifests.filter((file) => pods.includes(file));
+  if (manifest !== undefined) return `${manifest} is still among its static pods`;
+  if (listeners[0] !== undefined) return `something of its control plane still listens on port ${listeners[0].port}`;
+  return nodeService !== undefined && (nodeService.active || nodeService.enabled)
+    ? `its node service ${nodeService.unit} is not off`
+    : undefined;
+}

@@ -1,0 +1,169 @@
+/** What would stop a drain or be lost by it: bare pods, local data, budgets, Jobs, a stopped kubelet. */
+import { podsToMove } from "../actions/drain/applications.ts";
+import {
+  budgetInWords,
+  firstFew,
+  isCountedByJob,
+  isEvictable,
+  isFinished,
+  namespacedName,
+  rehearseDrain,
+} from "../actions/drain/dry-run.ts";
+import type { PodFacts } from "../cluster/api/facts.ts";
+import { isReachable } from "../cluster/host/facts.ts";
+import { leavesAs, leavingAs, leavingHostNames } from "../engine/model/change-hosts.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
+import { balancerWarning } from "../engine/model/declared-hosts.ts";
+import { isLeavingNode } from "../engine/model/nodes.ts";
+import { type Change, type World, isAcceptedGone, isBeyondDraining } from "../engine/model/world.ts";
+import type { RefusalCode } from "../formats/text/refusal-codes.ts";
+import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
+import { nodesToDrain } from "../resources/node-drain/plan-nodes.ts";
+import { isCordonedOrOutOfPool, nodeStanding, nodeStandingInWords } from "../resources/node-drain/plan.ts";
+
+/** A host that is gone is not drained, but its bare pods are lost all the same. */
+export const checkDrains: PreflightCheck = (world, change) => {
+  // a blocked node does not hold up the drains of the others
+  const goesOn = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
+  const judgements = Object.keys(leavingAs(change, "node")).flatMap((name): Judgement[] => {
+    const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
+    const moves = pods.filter(isEvictable);
+    const risks = { refusals: refuseRiskyPods(name, moves, change.settings.acknowledge), passing: [], notes: [] };
+    // such a host is refused already; its risks belong in the same `acknowledge` line as `host-gone`
+    if (!isReachable(world.hosts[name]) && !isAcceptedGone(name, world, change)) return [risks];
+    const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
+    const deletes = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
+    if ((moves.length === 0 && !deletes) || isBeyondDraining(name, world, change)) return [risks];
+    const judged = judgeRehearsal(name, pods, world, change);
+    return [risks, goesOn && isLeavingNode(name, change) ? withBlocksAsNotes(judged) : judged];
+  });
+  return joinJudgements(judgements);
+};
+
+function withBlocksAsNotes({ passing, notes, ...judged }: Judgement): Judgement {
+  const blocks = passing.filter(({ code }) => code === "drain-blocked");
+  return {
+    ...judged,
+    passing: passing.filter((refusal) => !blocks.includes(refusal)),
+    notes: [...refusalTexts(blocks), ...notes],
+  };
+}
+
+function refuseRiskyPods(name: string, moves: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
+  const bare = moves.filter((pod) => pod.owner === "");
+  const local = moves.filter((pod) => pod.localData);
+  const named = (some: readonly PodFacts[]) => some.map(namespacedName).join(", ");
+  const [evicting, deleting] = [`evict-bare-pods:${name}`, `local-data:${name}`];
+  const refusals: Refusal[] = [];
+  const refuse = (code: RefusalCode, pods: readonly PodFacts[], risk: string, text: string): void => {
+    if (pods.length > 0 && !acknowledged.includes(risk))
+      refusals.push(
+        new Refusal(code, `${name} runs pods ${text}, or acknowledge \`${risk}\``, { about: name, risks: [risk] }),
+      );
+  };
+  refuse(
+    "bare-pods",
+    bare,
+    evicting,
+    `that nothing will start again elsewhere (${named(bare)}): move them or let them end`,
+  );
+  refuse(
+    "local-data",
+    local,
+    deleting,
+    `with local data that a drain deletes (${named(local)}): save it or let them end`,
+  );
+  return refusals;
+}
+
+/** Rehearses the drain. A budget's refusal may pass, once its pods have become ready. */
+function judgeRehearsal(name: string, pods: readonly PodFacts[], world: World, change: Change): Judgement {
+  const facts = world.budgets ?? { unknown: "they were not asked" };
+  const note = `${name}: the drain ${drainInWords(pods, podsToMove(name, world))}`;
+  const after = leftByEarlierRun(name, world, change);
+  const refusals: Refusal[] = [];
+  const passing: Refusal[] = [];
+  const notes = [note];
+  const judgement = { refusals, passing, notes, routine: [note] };
+  if ("unknown" in facts) {
+    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${after}`;
+    if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
+      passing.push(new Refusal("budgets-unanswered", text, { about: name }));
+    return judgement;
+  }
+  const counted = pods.filter((pod) => isCountedByJob(pod, facts));
+  const { moves, several, blocking, slow } = rehearseDrain(name, pods, facts);
+  const unseen = moves.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
+  for (const { pod, budgets = [] } of several) {
+    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${firstFew(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${after}`;
+    refusals.push(new Refusal("drain-blocked-for-ever", text, { about: `${name} ${namespacedName(pod)}` }));
+  }
+  for (const { budget, pods: held } of blocking) {
+    const text = `the drain of ${name} would be blocked: the budget ${budgetInWords(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${budgetRemedy(budget)}${after}`;
+    passing.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
+  }
+  if (counted.length > 0) {
+    const text = `the drain of ${name} would make Jobs do again what is done: ${firstFew(counted.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${after}`;
+    passing.push(new Refusal("jobs-repeated", text, { about: name }));
+  }
+  if (unseen.length > 0) {
+    const text = `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unseen)} were not seen; run this again${after}`;
+    passing.push(new Refusal("labels-unseen", text, { about: name }));
+  }
+  for (const { budget, pods: held } of slow)
+    notes.push(
+      `${name}: the budget ${budgetInWords(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
+    );
+  for (const budget of facts.budgets)
+    if (budget.empty && budget.selector === undefined && hasEvictablePod(budget.namespace, pods))
+      notes.push(
+        `the budget ${namespacedName(budget)} has an empty selector: before policy/v1 that selects no pod, so it protects nothing`,
+      );
+  return judgement;
+}
+
+/** `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; it leaves …`. */
+function drainInWords(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
+  const named = (some: readonly PodFacts[]) => (some.length === 0 ? "" : ` (${firstFew(some.map(namespacedName))})`);
+  const ended = pods.filter(isFinished);
+  const deletes =
+    ended.length === 0 ? "" : ` and deletes ${ended.length} that ended${named(ended)}, with logs and local data`;
+  const stays = pods.filter((pod) => pod.owner === "DaemonSet").length;
+  const mirrored = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
+  return `moves ${countedPods(moving.length)}${named(moving)}${deletes}; it leaves ${countedPods(stays)} of daemon sets and ${countedPods(mirrored, "static pod")} where they are`;
+}
+
+const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>
+  pods.some((pod) => pod.namespace === namespace && isEvictable(pod));
+
+const countedPods = (n: number, noun = "pod"): string => `${n === 0 ? "no" : n} ${noun}${n === 1 ? "" : "s"}`;
+
+const emptySelectorNote = ({ empty }: { empty: boolean }): string =>
+  empty ? " (its selector is empty, which selects every pod of its namespace)" : "";
+
+function budgetRemedy({ healthy, expected }: { healthy: number; expected: number }): string {
+  const room = "give it room (more replicas, or a budget that asks for less)";
+  return healthy < expected ? `repair the pods that are not healthy, or ${room}` : room;
+}
+
+/** What an earlier run has left behind, if it has. */
+const leftByEarlierRun = (name: string, world: World, change: Change): string =>
+  isCordonedOrOutOfPool(name, world, change)
+    ? `. Until then ${name} stays as it is: ${nodeStandingInWords(nodeStanding(world, change, name))}`
+    : "";
+
+/** Only a running node service ends static pods and reports evictions: without it the run would stop half-way. */
+export const checkNodeServices: PreflightCheck = (world, change) => ({
+  refusals: leavingHostNames(change).flatMap((name) => {
+    const facts = world.hosts[name];
+    if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
+    const hasPods =
+      leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes("etcd.yaml"));
+    if (facts.listeners.length === 0 || !hasPods) return [];
+    return new Refusal(
+      "node-service-stopped",
+      `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\`${balancerWarning(name, change)}`,
+      { about: name },
+    );
+  }),
+});

@@ -1,0 +1,51 @@
+/** May a member be joined again? And what is told of members that are down, as acknowledged. */
+import { objectionsOfHost, objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { membersDown, rejoiningMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../../engine/model/check-result.ts";
+import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { type World, memberDownRisk } from "../../engine/model/world.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+
+export const checkJoins: PreflightCheck = (world, change) => {
+  const members = stayingEtcd(world, change)?.etcd.members;
+  if (rejoiningMasters(change).length === 0 || members === undefined) return {};
+  const memberOf = (host: string) => membersFitting(host, change, members)[0];
+  const missing = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
+  const hosts = rejoiningMasters(change).flatMap((host) => [...objectionsOfHost(host, world, change)]);
+  // other checks report what is wrong with the members that stay
+  const others = missing
+    .slice(0, 1)
+    .flatMap((host) => objectionsOfMembers(host, world, change))
+    .filter(({ about }) => !staysAs(about, change, "etcd"));
+  return {
+    refusals: [...hosts, ...others],
+    passing: rejoiningMasters(change)
+      .filter((host) => memberOf(host)?.started === true)
+      .flatMap((host) => refuseIllAgain(host, world)),
+  };
+};
+
+/** A member that has just joined may still be catching up. */
+function refuseIllAgain(host: string, { hosts }: World): Refusal[] {
+  const facts = hosts[host];
+  if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes("etcd.yaml")) return [];
+  const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdSeen}): repair it, or take it out by \`etcd: false\` in its line`;
+  return [new Refusal("join-unfinished", text, { about: host })];
+}
+
+export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
+  const skipped = membersDown(change).map((name) => {
+    const facts = hosts[name];
+    const why = isReachable(facts) ? (facts.etcd?.detail ?? facts.etcdSeen) : escapeControls(facts?.unreachable ?? "");
+    return `the etcd member of ${name} is down (${why}), as acknowledged: it counts against the quorum, and its /etc/etcd is neither backed up nor edited until it is back`;
+  });
+  const needless = change.settings.acknowledge
+    .filter(
+      (risk) =>
+        risk.startsWith(memberDownRisk("")) && !membersDown(change).some((name) => risk === memberDownRisk(name)),
+    )
+    .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
+  return { notes: [...skipped, ...needless] };
+};

@@ -1,0 +1,207 @@
+/**
+ * Whose member alone leaves etcd by this change, and whose is joined again.
+ * - it leaves when its line is deleted from `etcd.hosts`, or its master's line says `etcd: false`
+ * - a member that somebody removed by hand is taken out of the files that still name it; its host is not touched
+ * - only a master whose member this program took out is joined
+ * - what an earlier run began goes on until its end is recorded, or the cluster shows it done
+ */
+import { type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
+import { hasEtcdManifest, runsEtcd } from "../../cluster/master/facts.ts";
+import { type Situation, settleOperation } from "../../engine/ledger/decision.ts";
+import {
+  type Ledger,
+  type Operation,
+  type Operations,
+  fieldOf,
+  isUnfinished,
+  linesIn,
+  mustStartNothing,
+  operationsOn,
+  removalsOn,
+} from "../../engine/ledger/ledger.ts";
+import { deletedEtcdHosts, rejoinCandidates } from "../../engine/ledger/requests.ts";
+import { withHostNames, withLeaving, withRejoining, withRetired } from "../../engine/model/change-edits.ts";
+import {
+  hostNamesOf,
+  leavesAs,
+  rejoiningMasters,
+  retiredMasters,
+  returningHosts,
+  stayingAs,
+  stayingMasters,
+} from "../../engine/model/change-hosts.ts";
+import { successorOf } from "../../engine/model/declared-hosts.ts";
+import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { clusterPlans, isLeftInCluster } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { hostAndPort } from "../../formats/etcd/conf.ts";
+import { type ClusterHosts, addressesOf, asMembers, hasRole } from "../../formats/roles.ts";
+import { isAddress, mastersWithoutEtcd } from "../../formats/settings.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { planInventoryReturn } from "../../resources/ansible-inventory/plan-return.ts";
+import { formerMembers } from "./former-members.ts";
+
+/**
+ * @param masters their operations, as decided
+ * @param retiring the masters that may leave in this run
+ */
+export function decideMembers(
+  situation: Situation,
+  masters: Operations<"master">,
+  retiring: ClusterHosts,
+): Operations<"etcd"> {
+  const { ledger } = situation;
+  const { settings } = situation.change;
+  const returns = returningHosts(situation.change);
+  const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
+  const change = withHostNames(
+    withRetired(situation.change, { ...retiredMasters(situation.change), ...addressesOf(retiring) }),
+    { ...fieldOf(ledger, "names"), ...hostNamesOf(situation.change) },
+  );
+  const rejoins = mapValues(
+    filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
+    (address, name) => decideRejoin(name, address, { ...situation, change }),
+  );
+  // a master's own operation covers its member
+  const isCovered = (name: string, { direction }: Operation): boolean => {
+    const master = masters[name];
+    if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
+    const isBack = name in returns || (name in settings.masters && ledger.hosts[name]?.lines?.master === undefined);
+    return name in settings.etcd.hosts || (isBack && !mastersWithoutEtcd(settings).includes(name));
+  };
+  const kept = filterKeys(
+    operationsOn(ledger, "etcd"),
+    (name, operation) => !(name in rejoins) && !isCovered(name, operation),
+  );
+  const joins = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
+  const removals = decideMemberRemovals({ ...situation, change: withRejoining(change, joins) }, kept, retiring);
+  const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
+    if (name in retiredMasters(change)) return { ...operation, state: "superseded" };
+    return isUnfinished(operation) ? settleOperation(operation, situation) : operation;
+  });
+  return { ...earlier, ...returnsWithoutMember(situation, kept), ...removals, ...rejoins };
+}
+
+/** A master that comes back with `etcd: false` counts as one whose member was removed, so that it can rejoin later. */
+const returnsWithoutMember = (
+  { ledger, world, change, newId }: Situation,
+  kept: Operations<"etcd">,
+): Operations<"etcd"> =>
+  mapValues(returningHosts(change), ({ address }, name): Operation<"etcd"> | undefined => {
+    const facts = ifReachable(world.hosts[name]);
+    const hadMember =
+      ledger.hosts[name]?.identity?.member !== undefined || (facts !== undefined && hasEtcdManifest(facts));
+    if (!hadMember || !mastersWithoutEtcd(change.settings).includes(name) || kept[name]?.roles.includes("etcd"))
+      return undefined;
+    return { id: newId("etcd", name), address, roles: ["etcd"], state: "superseded", direction: "out" };
+  });
+
+/** The removals that are open in this run. @param kept the earlier operations that still count */
+function decideMemberRemovals(
+  situation: Situation,
+  kept: Operations<"etcd">,
+  retiring: ClusterHosts,
+): Operations<"etcd"> {
+  const { ledger, world, change, isFirstRun, newId } = situation;
+  const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
+  const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
+  const alone = (name: string, hosts: ClusterHosts): Change =>
+    withLeaving(
+      change,
+      mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
+    );
+  const known = fieldOf(ledger, "identity");
+  const asked = {
+    ...filterKeys(begun, (name) => isRemovalDue(name, world, alone(name, begun), known)),
+    ...asMembers({
+      ...unlistedEtcdHosts(world, change, ledger),
+      ...deletedEtcdHosts(ledger, change.settings),
+      ...mastersGivingUpEtcd(world, change, earlier),
+    }),
+  };
+  const wanted = filterKeys(asked, (name) => successorOf(name, alone(name, asked)) === undefined);
+  const manual =
+    isFirstRun || rejoiningMasters(change).length > 0
+      ? {}
+      : formerMembers(world, withLeaving(change, { ...wanted, ...retiring }));
+  return mapValues({ ...manual, ...wanted }, ({ address, roles }, name): Operation<"etcd"> => {
+    const listsOnly = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
+    const removal = {
+      address,
+      roles: listsOnly || roles.length > 0 ? ["etcd" as const] : [],
+      state: "open",
+      direction: "out",
+    } as const;
+    if (begun[name]?.roles.length === removal.roles.length) return { ...begun[name], state: "open" };
+    return { id: newId("etcd", name), ...removal, ...(listsOnly && { listsOnly }) };
+  });
+}
+
+function decideRejoin(name: string, address: string, situation: Situation): Operation<"etcd"> {
+  const { ledger, world, change, newId } = situation;
+  const last = ledger.hosts[name]?.operations?.etcd;
+  const joining = withRejoining(change, [name]);
+  /** Doubt counts as yes. */
+  const isDue = (counts: (step: Step) => boolean): boolean =>
+    [...clusterPlans(change), planInventoryReturn].some(
+      (plan) => unlessRefused(() => plan(world, joining))?.some(counts) ?? true,
+    );
+  const rejoin: Operation<"etcd"> =
+    last?.direction === "in"
+      ? last
+      : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
+  // a disabled server may be an administrator's doing, unless a run of this rejoin was interrupted
+  const isInterrupted = rejoin === last && !mustStartNothing(rejoin);
+  if (mustStartNothing(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
+    const isOver = rejoin.followUp === true && !situation.hasSilentHosts;
+    const isMemberUp = !isDue((step) => step.do === "join-member");
+    if (!isMemberUp || !isDue((step) => step.do !== "put-back"))
+      return { ...rejoin, state: isOver ? "done" : "waiting" };
+  }
+  return isDue((step) => step.do !== "put-back" || isInterrupted)
+    ? { ...rejoin, state: "open" }
+    : settleOperation(rejoin, situation);
+}
+
+/** A state of an earlier release knows such a host by its member's id alone: the peer URL tells where it is. */
+function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
+  const [masters, etcdHosts] = [linesIn(ledger, "master"), linesIn(ledger, "etcd")];
+  const [known, out] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
+  const members = stayingEtcd(world, change)?.etcd.members ?? [];
+  // by its id, since a member may be known under the name of a line that was renamed too
+  const listed = Object.keys({
+    ...masters,
+    ...etcdHosts,
+    ...retiredMasters(change),
+    ...returningHosts(change),
+    ...out,
+  }).map((name) => known[name]?.member);
+  const byMember = mapValues(known, ({ member }) => {
+    if (listed.includes(member)) return undefined;
+    const address = hostAndPort(members.find(({ id }) => id === member)?.peerURLs[0] ?? "")?.host;
+    return address !== undefined && isAddress(address) ? address : undefined;
+  });
+  return filterKeys(byMember, (name) => !(name in change.settings.etcd.hosts));
+}
+
+/** Masters with `etcd: false` that have a member, run etcd, or have its manifest and were not taken out yet. */
+function mastersGivingUpEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
+  const members = stayingEtcd(world, change)?.etcd.members ?? [];
+  return filterKeys(stayingAs(change, "master"), (name) => {
+    if (!mastersWithoutEtcd(change.settings).includes(name)) return false;
+    const facts = ifReachable(world.hosts[name]);
+    const hasEtcd =
+      facts !== undefined && (runsEtcd(facts) || (hasEtcdManifest(facts) && !hasRole(earlier, name, "etcd")));
+    return hasEtcd || membersFitting(name, change, members).length > 0;
+  });
+}
+
+/** Another member in its place belongs to a host that was set up since. */
+function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
+  const members = membersFitting(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
+  const isOwn = ({ id }: { readonly id: string }): boolean =>
+    leavesAs(name, change, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
+  return members.every(isOwn) && isLeftInCluster(world, change);
+}

@@ -1,0 +1,168 @@
+/** The members of etcd must be those of the declared hosts, and those that stay must be healthy. */
+import { type HostAddresses, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import { type PreflightCheck, refusalsFrom } from "../../engine/model/check-result.ts";
+import { canHaveEtcd } from "../../engine/model/host-names.ts";
+import { hostsOfMembers } from "../../engine/model/identity.ts";
+import { memberOfHost, membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
+import { clientUrls } from "../../formats/master-config.ts";
+import { isEtcdApart } from "../../formats/roles.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { snapshotEndpoint } from "../../resources/etcd-snapshot/plan.ts";
+import { orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
+import { membersReported } from "../list-of-masters/undeclared-masters.ts";
+import { isApiDisabled } from "../list-of-masters/undeclared/begun-retirement.ts";
+
+/** No staying master runs etcd, and no other host of etcd is declared: nothing else about etcd can be judged. */
+export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
+  const facts = stayingMasters(change).map((name) => world.hosts[name]);
+  if (isEtcdApart(stayingHosts(change)) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
+  const leaving = leavingHostNames(change).filter(
+    (name) => isReachable(world.hosts[name]) && canHaveEtcd(world.hosts[name]),
+  );
+  if (leaving.length > 0)
+    return [
+      new Refusal(
+        "etcd-leaves-whole",
+        `etcd runs on ${leaving.join(", ")} alone: let openshift-ansible add members on hosts that stay, run \`pulumi up\`, and retire then`,
+      ),
+    ];
+  const urls = etcdUrlsOf(facts[0]);
+  return [
+    new Refusal(
+      "etcd-undeclared",
+      `no master runs a member of etcd${urls.length === 0 ? "" : `, and theirs is at ${escapeControls(firstOfList(urls, 7))}`}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
+    ),
+  ];
+}
+
+const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
+  (isReachable(facts) && unlessRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
+
+export const readinessInWords = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
+
+/** What is wrong with the member of a host that stays. */
+export function* refuseIllMember(
+  name: string,
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+): Generator<Refusal> {
+  const facts = world.hosts[name];
+  if (!isReachable(facts)) return;
+  const { etcd, etcdSeen, files, readiness } = facts;
+  const members = stayingEtcd(world, change)?.etcd.members;
+  // other refusals cover an etcd that is down, and a member that never started
+  const isReported = members === undefined || membersFitting(name, change, members).some(({ started }) => !started);
+  const api =
+    staysAs(name, change, "master") && !readiness.ready
+      ? `; its API is not ready either (${readinessInWords(facts)})`
+      : "";
+  const needed = staysAs(name, change, "master")
+    ? "every master that stays must run a healthy member"
+    : "every host of etcd must run a healthy member";
+  const apart =
+    !isEtcdApart(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
+      ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
+      : "";
+  const without = files.etcdConf === undefined ? { text: "", risks: [] } : orWithoutMember(name, world, change);
+  if (etcd?.healthy !== true && !isReported)
+    yield new Refusal(
+      "member-ill",
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${needed}; repair it first${orRetireInstead(world, change, before)}${apart}${without.text}`,
+      { about: name, risks: without.risks },
+    );
+  if (files.etcdConf === undefined)
+    yield new Refusal(
+      "etcd-conf-missing",
+      `${name}: ${masterPaths.etcdConf} is not there: is this a ${staysAs(name, change, "master") ? "master of OpenShift 3.11" : "host of etcd"}?`,
+      { about: name },
+    );
+}
+
+export const checkMembers: PreflightCheck = (world, change, before) => ({
+  refusals: [...refuseMembers(world, change, before)],
+});
+
+function* refuseMembers(world: World, change: Change, before: HostAddresses | undefined): Generator<Refusal> {
+  const view = stayingEtcd(world, change);
+  if (view === undefined) {
+    yield* refuseSilentEtcd(world, change);
+    return;
+  }
+  const hosts = hostsOfMembers(change);
+  const list = view.etcd.members;
+  const known = new Map(
+    Object.keys(hosts).flatMap((name) =>
+      membersFitting(name, change, list).map((member) => [member.id, name] as const),
+    ),
+  );
+  const reported = membersReported(world, change, before);
+  const staying = Object.keys(stayingAs(change, "etcd"));
+  for (const member of list)
+    if (!known.has(member.id) && !reported.has(member.id))
+      yield new Refusal(
+        "member-undeclared",
+        `etcd has a member that is not declared: ${member.id} (${member.name || "unstarted"}, ${member.peerURLs.join(" ")}): declare its master, or its host in openshift-masters:etcd.hosts if it is none, or remove it by hand`,
+        { about: member.id },
+      );
+  for (const member of list)
+    if (!member.started && staysAs(known.get(member.id) ?? "", change, "etcd"))
+      yield new Refusal(
+        "member-unstarted",
+        `the etcd member ${member.id} of ${known.get(member.id) ?? ""} has never started: start or remove it first`,
+        { about: member.id },
+      );
+  for (const name of staying)
+    if (membersFitting(name, change, list).length === 0)
+      yield new Refusal(
+        "member-missing",
+        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${ifNoMemberIsMeant(name, world, change)}`,
+        { about: name },
+      );
+  const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
+  for (const name of staying)
+    if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? list).join() !== idsOf(list).join())
+      yield new Refusal(
+        "members-disagree",
+        `${name} sees other etcd members than ${view.host} does: wait until the cluster agrees, and run this again`,
+        { about: name },
+      );
+  for (const name of Object.keys(hosts)) yield* refusalsFrom(() => memberOfHost(name, change, list));
+}
+
+/** One refusal for all silent members; unreachable hosts have their own. */
+function refuseSilentEtcd(world: World, change: Change): Refusal[] {
+  const staying = Object.keys(stayingAs(change, "etcd"));
+  if (staying.length === 0) {
+    const text =
+      "no host would be left with a member of etcd that works: keep one in openshift-masters:etcd.hosts, or a master without `etcd: false`, and repair it if it is down";
+    return [new Refusal("etcd-leaves-whole", text)];
+  }
+  const errors = staying.flatMap((name) => {
+    const facts = world.hosts[name];
+    return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
+  });
+  const text = `no master that stays could say who the etcd members are, since no member answers there (${firstOfList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`;
+  return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
+}
+
+function ifNoMemberIsMeant(name: string, { hosts }: World, change: Change): string {
+  const facts = hosts[name];
+  if (isReachable(facts) && isApiDisabled(facts))
+    return "as its API's manifest is in disabled/ like that of a retired master, delete its line";
+  const how = staysAs(name, change, "master") ? "write `etcd: false` into its line" : "delete its line";
+  return `if its member was removed on purpose, ${how}, and \`pulumi up\` takes out what is left of it`;
+}
+
+/** The snapshot may come from any staying member, so none of their manifests may lead to another host. */
+export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
+  refusals: Object.keys(stayingAs(change, "etcd")).flatMap((name) =>
+    refusalsFrom(() => snapshotEndpoint(name, world, change)),
+  ),
+});

@@ -1,0 +1,126 @@
+/** The quorum of etcd before and after the change, its alarms, and the risks of too few members. */
+import {
+  type MemberRemoval,
+  type ObservedMember,
+  type QuorumState,
+  decideRemovals,
+  quorumState,
+} from "../../cluster/etcd/quorum.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../../engine/model/check-result.ts";
+import { canHaveEtcd } from "../../engine/model/host-names.ts";
+import { observedMembers, removalQuestion, stayingEtcd } from "../../engine/model/members.ts";
+import { nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { isEtcdApart } from "../../formats/roles.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { asRepaired } from "../broken-hosts.ts";
+import { membersOfferedAsGone, membersReported } from "../list-of-masters/undeclared-masters.ts";
+
+export const checkQuorum: PreflightCheck = (world, change, before) => {
+  const view = stayingEtcd(world, change);
+  if (view === undefined) return {};
+  const observed = unlessRefused(() => observedMembers(world, change, view.etcd));
+  if (observed === undefined) return {};
+  const alarms = view.etcd.alarms.map(
+    (alarm) =>
+      new Refusal(
+        "etcd-alarm",
+        `etcd has an alarm: ${alarm.alarm} on member ${alarm.memberId}: clear its cause first`,
+        { about: `${alarm.memberId} ${alarm.alarm}` },
+      ),
+  );
+  const ifGone = refuseCountIfGone(observed, membersOfferedAsGone(world, change, before), change);
+  if (nobodyLeaves(change)) {
+    const notes = [toleranceInWords(quorumState(observed))];
+    return { refusals: [...alarms, ...ifGone], notes, routine: notes };
+  }
+  const reported = membersReported(world, change, before);
+  // other checks report what is wrong with staying hosts and undeclared members
+  const isReported = ({ id, name, down }: ObservedMember): boolean =>
+    staysAs(name, change, "etcd") || !(isLeaving(name, change) || reported.has(id) || down === true);
+  const now = quorumState(observed);
+  const decision = decideRemovals(removalQuestion(asRepaired(observed, isReported), change));
+  const stay = quorumState(observed.filter((member) => !isLeaving(member.name, change)));
+  // after an interrupted run the member may be gone already; the risk is the same
+  const isJudged = decision.reasons.length > 0 || observed.some((member) => isLeaving(member.name, change));
+  const left = [
+    ...(isJudged || !leavingMasters(change).some((name) => hadMember(world, change, name))
+      ? []
+      : refuseMemberCount(stay.members, change.settings.acknowledge)),
+    ...(stay.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
+  ];
+  const lost =
+    now.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change))
+      ? [
+          new Refusal(
+            "quorum-lost",
+            `losing quorum: ${now.healthy} of ${now.members} members healthy, quorum needs ${now.quorum}, so no member can be removed: repair the others first`,
+          ),
+        ]
+      : [];
+  const { removals } = decideRemovals(removalQuestion(observed, change));
+  const routine = [toleranceInWords(now, stay), ...removals.map(removalInWords)];
+  return {
+    refusals: [...lost, ...(decision.reasons.length > 0 ? [] : alarms), ...decision.reasons, ...left, ...ifGone],
+    routine,
+    notes: [
+      ...routine,
+      ...(stayingMasters(change).length === 1 ? ["one master is left: its API is away while it restarts"] : []),
+    ],
+  };
+};
+
+/** The `acknowledge` line that offers `host-gone` for undeclared masters must also have the risks of their removal. */
+function refuseCountIfGone(observed: readonly ObservedMember[], gone: readonly string[], change: Change): Refusal[] {
+  if (gone.length === 0) return [];
+  const left = observed.filter(({ id, name }) => !gone.includes(id) && !isLeaving(name, change));
+  return refuseMemberCount(left.length, change.settings.acknowledge).map(
+    ({ code, message, risks }) => new Refusal(code, `with \`host-gone\`, ${message}`, { risks }),
+  );
+}
+
+/** Where etcd runs apart, a master without a trace of it never had a member; nor had a dead one, if no other has. */
+const hadMember = (world: World, change: Change, name: string): boolean => {
+  const facts = world.hosts[name];
+  if (!isReachable(facts)) return stayingMasters(change).some((other) => staysAs(other, change, "etcd"));
+  return !isEtcdApart(stayingHosts(change)) || facts.disabledPods.includes("etcd.yaml") || canHaveEtcd(facts);
+};
+
+/** Too few masters are a risk even where etcd has hosts of its own. */
+const refuseFewMasters = (change: Change): Refusal[] => {
+  const masters = stayingMasters(change).length;
+  return masters < 3 ? refuseUnaccepted("below-three-masters", masters, change.settings.acknowledge) : [];
+};
+
+const refuseMemberCount = (after: number, acknowledged: readonly string[]): Refusal[] => [
+  ...(after < 3 ? refuseUnaccepted("below-three-masters", after, acknowledged) : []),
+  ...(after % 2 === 0 ? refuseUnaccepted("even-members", after, acknowledged) : []),
+];
+
+const refuseUnaccepted = (
+  risk: "below-three-masters" | "even-members",
+  left: number,
+  acknowledged: readonly string[],
+): Refusal[] =>
+  acknowledged.includes(risk)
+    ? []
+    : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
+
+/** What one removal does to the quorum, and how many more may fail. */
+function removalInWords({ name, id, before, after }: MemberRemoval): string {
+  const inWords = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
+    `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
+  return `etcd loses ${name} (${id}): ${inWords(before)} → ${inWords(after)}`;
+}
+
+/** `4→3: tolerates 1 failure, as before`. */
+export function toleranceInWords(before: QuorumState, after = before): string {
+  // without a quorum the tolerance is negative, which is shown as none
+  const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
+  const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;
+  const compared = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;
+  const members = before === after ? `${after.members} members` : `${before.members}→${after.members}`;
+  return `etcd ${members}: tolerates ${failures}${compared} (quorum ${after.quorum})`;
+}

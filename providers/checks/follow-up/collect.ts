@@ -1,0 +1,151 @@
+/** Checks the retired hosts again, and searches the declared hosts and the cluster for references to them. */
+import { collectCleanupFacts } from "../../actions/hosts-file/collect.ts";
+import { findClusterUse, findRunHold } from "../../actions/hosts-file/due.ts";
+import { judgeEntries } from "../../actions/hosts-file/verdicts.ts";
+import { credentialsOf } from "../../cluster/credentials/table.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
+import { withRecordedEnds } from "../../engine/ledger/ends.ts";
+import { type Ledger, type Removal, fieldOf } from "../../engine/ledger/ledger.ts";
+import type { Session } from "../../engine/lifecycle/session.ts";
+import { withLogIns } from "../../engine/model/change-edits.ts";
+import { logInsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { withSeenNames } from "../../engine/model/host-names.ts";
+import { differingMachine } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { credentialsToHandle } from "../../engine/pages/follow-up.ts";
+import type { RetirementRecord } from "../../engine/pages/retirement-record.ts";
+import { inChunks, ownValue } from "../../formats/collections.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { mastersAwaitingRestart } from "../../resources/master-config/plan.ts";
+import { retiredAs } from "../../resources/retirement-report/plan.ts";
+import { collectStorage } from "../dependents/collect.ts";
+import { findStoredData } from "../dependents/data.ts";
+import { objectionToDestroying } from "../destroying-credentials.ts";
+import { searchForLeftovers } from "../leftovers/collect.ts";
+import { leftoverFindings } from "../leftovers/findings.ts";
+import { unsearchedPlaces } from "../leftovers/format.ts";
+import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch } from "./facts.ts";
+import { changeRetiring, knownMachineIn, retiringOperations, stateInCluster } from "./former-hosts.ts";
+
+/** What the stack's state has about the retired hosts. */
+export interface StoredRetirements {
+  readonly ledger: Ledger;
+  /** As of each retirement. */
+  readonly reports: Readonly<Record<string, RetirementRecord>>;
+}
+
+const checkedAtOnce = 20;
+
+/** A search names each retired host, and a command line has 128 KiB. */
+const hostsPerSearch = 100;
+
+interface Check extends StoredRetirements {
+  readonly session: Session;
+  readonly world: World;
+  /** The change in which nothing is done. */
+  readonly atRest: Change;
+}
+
+/** Changes nothing, and never throws for a host. @param names of retired hosts */
+export async function collectFollowUp(
+  session: Session,
+  stored: StoredRetirements,
+  names: readonly string[],
+  removals: Change["removals"],
+): Promise<FollowUpFacts> {
+  if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
+  const basis = { settings: session.settings, removals };
+  const retiring = changeRetiring(names, stored.ledger, basis);
+  // the session takes the SSH settings of deleted lines from the change
+  const wanted = withLogIns(changeOf(withNothingOpen(stored.ledger), basis), logInsOf(retiring));
+  const { world: seen, change: atRest } = await session.look(wanted, undefined, ["allNodes"]);
+  const ledger = withRecordedEnds(stored.ledger, seen, atRest);
+  const change = withSeenNames(seen, retiring);
+  const world = { ...seen, ...(await collectStorage(session, seen, change, () => Promise.resolve({}))) };
+  const check = { session, world, atRest, ledger, reports: stored.reports };
+  const retirements = Object.entries(retiringOperations(ledger)).filter(([name]) => names.includes(name));
+  const hosts = await runConcurrently(retirements, checkedAtOnce, ([name, removal]) =>
+    checkFormerHost(name, removal, check, change),
+  );
+  const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
+  const searches: ReferenceSearch[] = [];
+  for (const some of inChunks(searched, hostsPerSearch)) searches.push(await searchReferences(some, check));
+  return { hosts, searches, awaitingRestart: unlessRefused(() => mastersAwaitingRestart(seen, atRest)) ?? [] };
+}
+
+async function checkFormerHost(name: string, removal: Removal, check: Check, change: Change): Promise<FormerHost> {
+  const { world, atRest, ledger } = check;
+  const inCluster = stateInCluster(name, { removal, machine: knownMachineIn(ledger.hosts[name]) }, world, change);
+  const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, atRest, change) !== undefined;
+  const data = inCluster !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
+  return {
+    name,
+    as: retiredAs(name, change),
+    removal,
+    state: inCluster ?? (await visit(name, removal, check, change)),
+    keepsRole,
+    data: data.map(({ relation }) => relation),
+  };
+}
+
+async function visit(name: string, { address }: Removal, check: Check, change: Change): Promise<FormerHostState> {
+  const { session, world, ledger, reports } = check;
+  const { probes } = session.driver;
+  const host = session.host(name, address);
+  const answer = await probes.machine(host);
+  if ("hasOtherHostKey" in answer) return { is: "replaced", why: "its host key has changed" };
+  if (!isReachable(answer)) {
+    const last = ownValue(reports, name);
+    const isExpected = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
+    const wasClean = last !== undefined && last.seen === undefined && credentialsToHandle(last).length === 0;
+    return isExpected || wasClean ? { is: "off" } : { is: "unchecked", why: answer.unreachable };
+  }
+  const machine = knownMachineIn(ledger.hosts[name]);
+  if (machine !== undefined && answer.machineId !== machine)
+    return { is: "replaced", why: differingMachine(answer.machineId, machine) ?? "it has no machine id" };
+  const as = retiredAs(name, change);
+  const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, as));
+  if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
+  if (as !== "master" || !credentials.found.some(({ handling }) => handling === "destroy"))
+    return { is: "checked", credentials };
+  const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
+  // the host key is the only proof for a host whose machine id was never stored
+  const known = { ...fieldOf(ledger, "identity"), [name]: { machine: answer.machineId } };
+  const objection = objectionToDestroying(name, { world: { ...world, hosts }, change, known, here: "" });
+  return { is: "checked", credentials, ...(objection !== undefined && { objection }) };
+}
+
+async function searchReferences(hosts: readonly FormerHost[], check: Check): Promise<ReferenceSearch> {
+  const { session, atRest, ledger } = check;
+  const names = hosts.map(({ name }) => name);
+  const change = withSeenNames(check.world, changeRetiring(names, ledger, { ...atRest, removals: [] }));
+  const notVisited = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
+  const declared = addressesOf(stayingHosts(change));
+  const base: World = { ...check.world, hosts: { ...notVisited, ...check.world.hosts } };
+  const runHold = findRunHold(check.world, atRest);
+  const holds = Object.fromEntries(
+    hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : runHold]),
+  );
+  const [leftovers, hostsCleanup] = await Promise.all([
+    searchForLeftovers(session, base, change, declared),
+    collectCleanupFacts(session, check.world, change, holds),
+  ]);
+  const world = { ...base, ...leftovers };
+  // the next `up` still works on an operation that has left hosts behind
+  const unended = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
+  const findings = [
+    ...leftoverFindings(world, change).filter(({ leaving }) => !unended.has(leaving)),
+    ...(unended.size === 0 ? [] : leftoverFindings(world, { ...change, removals: atRest.removals })).filter(
+      ({ leaving }) => unended.has(leaving),
+    ),
+  ];
+  return {
+    findings,
+    held: hostsCleanup.held,
+    hostsFiles: judgeEntries({ ...world, hostsCleanup }, change),
+    unchecked: unsearchedPlaces(world),
+  };
+}

@@ -1,0 +1,75 @@
+/** The retired hosts of a ledger, and what the cluster shows about them. */
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
+import {
+  type HostRecord,
+  type Ledger,
+  type Removal,
+  retirementIn,
+  updateOperations,
+} from "../../engine/ledger/ledger.ts";
+import { leavesAs } from "../../engine/model/change-hosts.ts";
+import { successorOf } from "../../engine/model/declared-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { hasMember } from "../../engine/model/members.ts";
+import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { addressMatcher } from "../../formats/addresses.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { isTraceUnknown } from "../host-identities.ts";
+import type { FormerHostState } from "./facts.ts";
+
+/** The operation that retired each host. One that only edited lists has retired nothing. */
+export const retiringOperations = ({ hosts }: Ledger): Record<string, Removal> =>
+  mapValues(hosts, (record) => {
+    const { removal } = retirementIn(record) ?? {};
+    return removal?.listsOnly ? undefined : removal;
+  });
+
+/** The change in which these hosts leave again. It is for questions, and no run ever carries it out. */
+export function changeRetiring(
+  names: readonly string[],
+  ledger: Ledger,
+  basis: Pick<Change, "settings" | "removals">,
+): Change {
+  const ids = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
+  const reopened = updateOperations(withNothingOpen(ledger), ({ operation }) =>
+    ids.has(operation.id) ? { state: "open" } : undefined,
+  );
+  return withLeavingNodes(changeOf(reopened, basis));
+}
+
+export const knownMachineIn = ({ identity, node }: HostRecord = {}): string | undefined =>
+  identity?.machine ?? node?.machine;
+
+/**
+ * The state of a host that must not be visited; undefined if it may be.
+ * @param change in which the host leaves
+ */
+export function stateInCluster(
+  name: string,
+  { removal, machine }: { readonly removal: Removal; readonly machine: string | undefined },
+  world: World,
+  change: Change,
+): FormerHostState | undefined {
+  const successor = successorOf(name, change);
+  const isItself =
+    successor?.name === name &&
+    !leavesAs(name, change, "master", "etcd") &&
+    successor.role !== "nodes" &&
+    successor.role !== "masters";
+  if (successor !== undefined && !isItself)
+    return { is: "reused", why: `${successor.by} is declared in openshift-masters:${successor.role}` };
+  if (isTraceUnknown(world, change)) return { is: "unchecked", why: "the cluster could not be queried" };
+  if (removal.state === "open" && !removal.inherited && !removal.followUp) return { is: "unfinished" };
+  const isHost = addressMatcher(identityOf(name, change));
+  const node = leavesAs(name, change, "node")
+    ? ifReachable(world.cluster)?.nodes.find((each) => [each.name, each.address ?? ""].some(isHost))
+    : undefined;
+  const isMember = leavesAs(name, change, "etcd") && hasMember(name, world, change) === true;
+  if (node === undefined && !isMember) return undefined;
+  if (removal.state === "open" || removal.state === "waiting") return { is: "unfinished" };
+  if (node === undefined || node.machine === undefined || node.machine === machine) return { is: "rejoined" };
+  return { is: "reused", why: `the Node ${escapeControls(node.name)} has its name or address` };
+}

@@ -1,0 +1,106 @@
+/** What is left to do on a retired host itself. */
+import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
+import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { ownCommand } from "../../formats/text/own-command.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { type FollowUpAction, newAction } from "./action.ts";
+import type { FormerHost } from "./facts.ts";
+
+export function actionsOnHost(host: FormerHost): FollowUpAction[] {
+  const { name, state, data } = host;
+  const retired = [name];
+  if (state.is === "reused") return [];
+  if (state.is === "unfinished") return [finishRetirement(name)];
+  if (state.is === "rejoined") {
+    const details = [`${name} is a Node or an etcd member again. Declare it, or see docs/retired-host.md.`];
+    return [newAction("finish-retirement", "Check why a retired host is in the cluster", { retired, details })];
+  }
+  const details = data.map((relation) => `${name} ${relation}`);
+  return [
+    ...(state.is === "unchecked" ? [checkAgain(name, state.why)] : []),
+    ...(data.length === 0 ? [] : [newAction("move-data", "Move the data to another host", { retired, details })]),
+    ...(state.is === "checked" ? credentialActions(name, state.credentials, state.objection) : []),
+    ...(state.is === "unchecked" ? [] : wipeActions(host)),
+  ];
+}
+
+export const upCommand = ownCommand("pulumi", "up");
+
+export const finishRetirement = (name: string, details: readonly string[] = []): FollowUpAction =>
+  newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand] });
+
+const checkAgain = (name: string, why: string): FollowUpAction =>
+  newAction("check-again", "Check the retired host again", {
+    retired: [name],
+    details: [
+      `The credentials on ${name} could not be checked: ${why}`,
+      "If a host is off for good, wipe its disk and add `host-gone:<name>` to openshift-masters:acknowledge.",
+    ],
+  });
+
+const pathOf = ({ path, files }: FoundCredential): string => (files === undefined ? path : `${path} (${files} files)`);
+
+function credentialActions(name: string, { found, whole }: CredentialFacts, objection?: string): FollowUpAction[] {
+  const toDestroy = found.filter(({ handling }) => handling === "destroy");
+  const toReview = found.filter(({ handling }) => handling === "review");
+  const where = { retired: [name], on: [name] };
+  const kinds = [...groupBy(toDestroy, ({ of }) => of.what)].map(
+    ([what, some]) => `${what}: ${firstOfList(some.map(pathOf), 2)}`,
+  );
+  const destroy =
+    objection === undefined
+      ? newAction("destroy-credentials", "Destroy the credentials that still open the cluster", {
+          ...where,
+          details: [...kinds, "If somebody may have copied them, rotate them too: docs/rotate.md"],
+          commands: shredCommands(toDestroy),
+        })
+      : newAction("destroy-credentials", "Take the host out of service before its credentials are destroyed", {
+          ...where,
+          details: [`${name}: ${objection}. See docs/retired-host.md.`],
+        });
+  const review = newAction(
+    "review-credentials",
+    "Decide whether these files are still needed, and destroy them if not",
+    {
+      ...where,
+      details: toReview.map(
+        (credential) => `${name}: ${pathOf(credential)}: ${credential.reason ?? credential.of.what}`,
+      ),
+    },
+  );
+  return [
+    ...(whole ? [] : [checkAgain(name, "the search was cut short")]),
+    ...(toDestroy.length === 0 ? [] : [destroy]),
+    ...(toReview.length === 0 ? [] : [review]),
+  ];
+}
+
+function wipeActions({ name, as, removal, state, keepsRole, data }: FormerHost): FollowUpAction[] {
+  const where = { retired: [name], on: [name] };
+  const kept = state.is === "checked" ? state.credentials.found.filter(({ handling }) => handling === "wipe") : [];
+  if (keepsRole) {
+    const commands = wipeCommands(kept);
+    const title = "Destroy the backups and etcd's data when you no longer need them";
+    const details = [`${name} still has another role, so do not wipe its disk.`];
+    return kept.length === 0 ? [] : [newAction("wipe-disk", title, { ...where, details, commands })];
+  }
+  const earlier = (removal.dependents ?? []).filter((line) => !data.some((relation) => line.endsWith(relation)));
+  const unseen = `If the disk of ${name} may be in other hands, rotate its credentials: docs/rotate.md`;
+  const details = [
+    ...(kept.length === 0
+      ? []
+      : [`This also destroys the backups and etcd's data on ${name}, which hold every Secret.`]),
+    ...earlier.map((line) => `Check first; at its retirement: ${line}`),
+    ...(state.is === "off" && as === "master" ? ["Before you start a retired master, read docs/retired-host.md."] : []),
+    ...(state.is === "checked" ? [] : [unseen]),
+  ];
+  return [
+    state.is === "replaced"
+      ? newAction("wipe-disk", "Make sure that the old disk was wiped; another machine has the address now", {
+          retired: [name],
+          details,
+        })
+      : newAction("wipe-disk", "Wipe the disk, once you are sure that the host will not return", { ...where, details }),
+  ];
+}

@@ -1,0 +1,84 @@
+/** What is left to do about files and objects that refer to retired hosts. */
+import type { Finding } from "../../cluster/leftovers/finding.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
+import type { Settings } from "../../formats/settings.ts";
+import { escapeControls, firstOfList, sh } from "../../formats/text/quote.ts";
+import { isLeftToPeople } from "../leftovers/findings.ts";
+import { type FollowUpAction, newAction } from "./action.ts";
+import type { FormerHost, ReferenceSearch } from "./facts.ts";
+import { finishRetirement, upCommand } from "./host-actions.ts";
+
+export interface ReferenceContext {
+  readonly hosts: readonly FormerHost[];
+  readonly settings: Pick<Settings, "etcHosts">;
+  /** Digits that name the copy which a command keeps of /etc/hosts. */
+  readonly stamp: string;
+}
+
+export function referenceActions(search: ReferenceSearch, context: ReferenceContext): FollowUpAction[] {
+  const inUse = new Set(context.hosts.flatMap(({ name, keepsRole }) => (keepsRole ? [name] : [])));
+  const findings = search.findings.filter(({ isHarmless }) => !isHarmless);
+  const inHostsFiles = findings.filter(({ what, leaving }) => what === hostsFilePath && !inUse.has(leaving));
+  const unchecked = search.unchecked.map((place) => escapeControls(place));
+  return [
+    ...(unchecked.length === 0
+      ? []
+      : [newAction("check-again", "Search these places again, or manually", { details: unchecked })]),
+    ...Object.keys(search.hostsFiles).flatMap((host) => deletionActions(host, search, context)),
+    ...inHostsFiles.flatMap((finding) => keptEntryActions(finding, search)),
+    ...findings.filter(({ what }) => what !== hostsFilePath).map(adviceAction),
+  ];
+}
+
+const lineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
+  `${lines.length === 1 ? "line" : "lines"} ${firstOfList(lines.map(String), 5)}`;
+
+function adviceAction(finding: Finding): FollowUpAction {
+  const { leaving, on, what, lines, outcome } = finding;
+  if (!isLeftToPeople(outcome)) return finishRetirement(leaving, [`${what} on ${on} has not been edited yet`]);
+  const where = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
+  const place = lines.length === 0 ? what : `${what}, ${lineNumbers(finding)}`;
+  const details = [outcome.left];
+  return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details });
+}
+
+/** Matches the line by its content, so that the command is safe after the file has changed. */
+const sedDeletion = ({ address, names }: HostsEntry): string =>
+  String.raw`/^\s*${[address, ...names].map((word) => word.replaceAll(/[.*+?^$(){}|[\]\\/]/g, "\\$&")).join(String.raw`\s+`)}\s*(#.*)?$/d`;
+
+function deletionActions(host: string, search: ReferenceSearch, context: ReferenceContext): FollowUpAction[] {
+  const { file, verdicts = [] } = search.hostsFiles[host] ?? {};
+  const cleaned = new Set(context.hosts.flatMap(({ name, removal }) => (removal.hostsCleaned ? [name] : [])));
+  const deletable = verdicts.filter(({ kept }) => kept === undefined);
+  return [...groupBy(deletable, ({ retired }) => cleaned.has(retired))].map(([wasCleaned, some]) => {
+    const path = file?.path ?? hostsFilePath;
+    const expressions = [...new Set(some.flatMap(({ entries }) => entries.map(sedDeletion)))];
+    const key = context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
+    return newAction("remove-references", `Delete the entries from ${hostsFilePath}`, {
+      retired: some.map(({ retired }) => retired),
+      on: [host],
+      details: wasCleaned ? [] : [`Either ${key} \`${upCommand}\`, or paste this on each host.`],
+      // a return finds the copy by this name
+      commands: [sh`sed -r ${`-i.before-${context.stamp}`} ${expressions.flatMap((each) => ["-e", each])} ${path}`],
+    });
+  });
+}
+
+function keptEntryActions(finding: Finding, { held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
+  const where = { retired: [finding.leaving], on: [finding.on] };
+  const hold = held[finding.leaving];
+  if (hold !== undefined)
+    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${hold}`, where)];
+  const { entries = [], kept } =
+    hostsFiles[finding.on]?.verdicts.find(({ retired }) => retired === finding.leaving) ?? {};
+  const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));
+  const shared = `Remove the name or address from ${hostsFilePath}, ${lineNumbers({ lines })}`;
+  const details = ["A line that has other names too, or another host's address, is never deleted automatically."];
+  return [
+    ...(kept === undefined
+      ? []
+      : [newAction("remove-references", `Remove the entries from ${hostsFilePath} manually: ${kept}`, where)]),
+    ...(lines.length === 0 ? [] : [newAction("remove-references", shared, { ...where, details })]),
+  ];
+}

@@ -1,0 +1,56 @@
+/** The document that `report` shows. Its fields are those of `report --json`. */
+import type { RetiredAs } from "../../cluster/credentials/table.ts";
+import type { Settings } from "../../formats/settings.ts";
+import { type FollowUpAction, groupActions, newAction } from "./action.ts";
+import type { FollowUpFacts, FormerHostState } from "./facts.ts";
+import { actionsOnHost, upCommand } from "./host-actions.ts";
+import { referenceActions } from "./reference-actions.ts";
+
+export interface ReportedHost {
+  readonly name: string;
+  readonly address: string;
+  readonly retiredAs: RetiredAs;
+  readonly state: FormerHostState["is"];
+  /** Why the host was not checked. */
+  readonly reason?: string;
+}
+
+export interface FollowUpReport {
+  readonly format: 1;
+  /** ISO 8601. */
+  readonly made: string;
+  /** Nothing is left but wiping disks. */
+  readonly done: boolean;
+  readonly hosts: readonly ReportedHost[];
+  readonly actions: readonly FollowUpAction[];
+  /** Retired hosts whose addresses the state no longer has, or that other hosts have replaced. They are not checked. */
+  readonly forgotten?: readonly string[];
+}
+
+export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "etcHosts">, now: Date): FollowUpReport {
+  const { hosts, searches, awaitingRestart } = facts;
+  const made = now.toISOString();
+  const stamp = made.slice(0, 19).replaceAll(/\D/g, "");
+  const restart = newAction("restart-apis", "Restart the APIs, which still use the old list of etcd members", {
+    details: [`Set \`openshift-masters:restart: now\`. This restarts ${awaitingRestart.join(", ")}, one at a time.`],
+    commands: [upCommand],
+  });
+  const actions = groupActions([
+    ...(awaitingRestart.length === 0 ? [] : [restart]),
+    ...hosts.flatMap(actionsOnHost),
+    ...searches.flatMap((search) => referenceActions(search, { hosts, settings, stamp })),
+  ]);
+  return {
+    format: 1,
+    made,
+    done: actions.every(({ kind }) => kind === "wipe-disk"),
+    hosts: hosts.map(({ name, removal, as, state }) => ({
+      name,
+      address: removal.address,
+      retiredAs: as,
+      state: state.is,
+      ...("why" in state && { reason: state.why }),
+    })),
+    actions,
+  };
+}

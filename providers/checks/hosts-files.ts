@@ -1,0 +1,42 @@
+/** What the plan says about entries of /etc/hosts that this run does not delete, or does not put back. */
+import { findRestorations } from "../actions/hosts-file/plan-return.ts";
+import { judgeEntries } from "../actions/hosts-file/verdicts.ts";
+import { isReachable } from "../cluster/host/facts.ts";
+import { returningHosts } from "../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../engine/model/check-result.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { shortNames } from "../engine/pages/layout.ts";
+import { groupBy } from "../formats/collections.ts";
+import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+
+type Reasons = readonly (readonly [name: string, reason: string])[];
+
+/** One sentence for each reason, with all the hosts that it applies to. */
+const byReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
+  [...groupBy(reasons, ([, reason]) => reason)].map(([reason, some]) =>
+    sentence(firstOfList(shortNames([...new Set(some.map(([name]) => name))]), 3), escapeControls(reason)),
+  );
+
+function cleanupNotes(world: World, change: Change): string[] {
+  const { held = {}, files = {} } = world.hostsCleanup ?? {};
+  const silent = Object.entries(files).flatMap(([host, facts]): Reasons => (isReachable(facts) ? [] : [[host, ""]]));
+  const kept = Object.entries(judgeEntries(world, change)).flatMap(([host, { verdicts }]) =>
+    verdicts.flatMap((verdict): Reasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
+  );
+  return [
+    ...byReason(Object.entries(held), (names, why) => `/etc/hosts keeps ${names} for now: ${why}`),
+    ...byReason(kept, (hosts, why) => `/etc/hosts on ${hosts} is not cleaned up: ${why}`),
+    ...byReason(silent, (hosts) => `/etc/hosts on ${hosts} could not be checked; the next run tries again`),
+  ];
+}
+
+export const checkHostsFiles: PreflightCheck = (world, change) => {
+  const unrestored = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Reasons =>
+    typeof edit === "string" ? [[host, edit]] : [],
+  );
+  const returning = Object.keys(returningHosts(change)).join(", ");
+  return {
+    notes: cleanupNotes(world, change),
+    left: byReason(unrestored, (hosts, why) => `put ${returning} back into /etc/hosts on ${hosts} manually: ${why}`),
+  };
+};

@@ -1,0 +1,197 @@
+/**
+ * The inventory must be understood and list every master that is adopted with the cluster or for another. All else
+ * gives notes.
+ */
+import { leavesAsNode } from "../actions/inventory/leaving.ts";
+import { type HostAddresses, ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { hostPatterns, linesNaming } from "../cluster/host/patterns.ts";
+import { type InventoryFacts, inventoryPlace } from "../cluster/inventory/facts.ts";
+import { renameCommand, straysWithHosts } from "../cluster/inventory/ignored-files.ts";
+import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/notes.ts";
+import {
+  allWithRole,
+  hasOperation,
+  leavingHostNames,
+  leavingMasters,
+  stayingMasters,
+  undeclaredLeaving,
+} from "../engine/model/change-hosts.ts";
+import { type PreflightCheck, refusalsFrom } from "../engine/model/check-result.ts";
+import { identityOf } from "../engine/model/identity.ts";
+import { nobodyLeaves } from "../engine/model/planner.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { canonicalAddress } from "../formats/addresses.ts";
+import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
+import { templatedHosts } from "../formats/inventory/model/host-names.ts";
+import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+import { Refusal, refusalTexts, unlessRefused } from "../formats/text/refusal.ts";
+import { notesOnReturn } from "../resources/ansible-inventory/plan-return.ts";
+import { editedInventory, varsOfLeaving } from "../resources/ansible-inventory/plan.ts";
+
+export const checkInventory: PreflightCheck = (world, change, before) => {
+  const { path, host } = change.settings.inventory;
+  const place = isReachable(world.inventory)
+    ? inventoryPlace(world.inventory)
+    : "the inventory that Ansible takes by default";
+  const where = `${host ?? "this machine"}: ${path ?? place}`;
+  if (!isReachable(world.inventory))
+    return {
+      refusals: [
+        new Refusal("inventory-unread", `the inventory cannot be read (${where}): ${world.inventory.unreachable}`),
+      ],
+    };
+  const { texts } = world.inventory;
+  const identities = stayingMasters(change).map((name) => identityOf(name, change));
+  let listed: readonly string[] = [];
+  const wrong = refusalsFrom(() => {
+    listed = hostsInGroupOrder(texts.read(), "masters", identities);
+  }).map((why) => why.at(`the inventory is not understood (${where})`));
+  if (wrong.length > 0) return { refusals: wrong };
+  const unread = unreadVariableNotes(texts.beside);
+  const missing = stayingMasters(change)
+    .filter((name) => !listed.includes(name))
+    .map((name) => {
+      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unread[0];
+      const text = `${name} is declared and not in [masters] of the inventory (${where})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
+      return new Refusal("master-not-listed", text, { about: name });
+    });
+  const there = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
+  const ofAnsible = ansibleNotes(world).map(there);
+  const hidden = unlessRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
+  // where they may hide a host, its refusal or note names the unread files too
+  const routine = [
+    ...unread.map(there),
+    ...(world.ansible !== undefined && "agrees" in world.ansible ? ofAnsible : []),
+  ];
+  const notes = [
+    ...[
+      ...notesBesideInventory(world.inventory, world, change),
+      ...repeatedVariableNotes(texts.read()),
+      ...unread,
+      ...hidden,
+      ...(hasOperation(change, "rejoin", "return") ? notesOnReturn(world, change) : []),
+    ].map(there),
+    ...ofAnsible,
+  ];
+  // a master is not retired for one that no playbook would know
+  const isRefused = ({ about }: Refusal): boolean =>
+    before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
+  const told = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
+  return { refusals: missing.filter(isRefused), notes: [...told, ...notes], routine };
+};
+
+/** What lies beside the inventory and bears on the change. */
+function* notesBesideInventory(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
+  const { notRead = [], named = [], unseen = [], through } = inventory;
+  const varsPaths = nobodyLeaves(change) ? [] : (unlessRefused(() => varsOfLeaving(inventory, change)) ?? []);
+  const isLeavingVars = (path: string): boolean =>
+    varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
+  if (through !== undefined) yield `the inventory is ${inventoryPlace(inventory)}, ${through}`;
+  yield* unlessRefused(() => strayNotes(inventory)) ?? [];
+  if (notRead.length > 0)
+    yield `Ansible does not read these files of the inventory's folder: ${firstOfList(notRead, 10)}`;
+  if (unseen.length > 0)
+    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${firstOfList(unseen, 10)}`;
+  for (const path of inventory.scripts ?? [])
+    yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
+  if (!nobodyLeaves(change)) yield* unlessRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
+  yield* firstNotes(
+    (change.settings.inventory.moveHostVars ? [] : varsPaths).map(
+      (path) =>
+        `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`,
+    ),
+    "files or folders of host_vars belong to hosts that leave, and stay",
+  );
+  yield* firstNotes(
+    named
+      .filter(({ path }) => !isLeavingVars(path))
+      .map(
+        ({ path, lines }) =>
+          `${path} names a host that leaves (line ${firstOfList(lines.map(String), 10)}): look whether that is still right`,
+      ),
+    "files of variables name a host that leaves",
+  );
+}
+
+/** So many notes of one kind are told one by one. */
+const mostNotesOfKind = 10;
+
+/** @param others what the notes say that are only counted; they are at least two */
+const firstNotes = (notes: readonly string[], others: string): readonly string[] =>
+  notes.length <= mostNotesOfKind + 1
+    ? notes
+    : [...notes.slice(0, mostNotesOfKind), `${notes.length - mostNotesOfKind} more ${others}`];
+
+/** Backups and the like that bring hosts back with the next playbook. */
+function strayNotes(inventory: InventoryFacts): string[] {
+  const strays = straysWithHosts(inventory);
+  if (strays.length === 0) return [];
+  const alone = [...new Set(strays.flatMap((file) => file.alone))];
+  const paths = strays.map(({ path }) => path);
+  return [
+    `openshift-ansible's playbooks read ${firstOfList(paths, 4)} too, though a bare ansible does not${alone.length === 0 ? "" : `, and with that ${firstOfList(alone, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
+  ];
+}
+
+/** What the edit leaves to a person: variables that name a host that leaves, and groups that it was the last of. */
+function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change): string[] {
+  const { groups } = inventory.texts.read().resolved;
+  const { after } = editedInventory(inventory, world, change);
+  const emptied = [...after.resolved.groups].filter(
+    ([group, { hosts }]) => group !== "ungrouped" && hosts.length === 0 && (groups.get(group)?.hosts.length ?? 0) > 0,
+  );
+  const hosts = allWithRole(change, "master");
+  const files = after.files.map(({ path, text }) => ({ path, text, mayName: wordFilter(text) }));
+  const mentions = undeclaredLeaving(change).flatMap((name) => {
+    const { addresses } = identityOf(name, change);
+    const { whole } = hostPatterns(name, addresses, hosts);
+    return files.flatMap(({ path, text, mayName }) => {
+      if (![name, ...addresses].some(mayName)) return [];
+      const lines = linesNaming(text, whole);
+      if (lines.length === 0) return [];
+      return `${path} still names ${name} afterwards, in line ${firstOfList(lines.map(String), 10)}: look whether that is still right`;
+    });
+  });
+  return [
+    ...firstNotes(mentions, "times the inventory still names a host that leaves"),
+    ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`),
+  ];
+}
+
+/** Rules out the names and IPv4 addresses that a text lacks, so that it is not searched once for each host. */
+function wordFilter(text: string): (word: string) => boolean {
+  const unescaped = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
+  const words = new Set(unescaped.match(/[\w.-]+/g)?.map(canonicalAddress));
+  return (word) => !/^[\w.-]*\w$/.test(word) || words.has(canonicalAddress(word));
+}
+
+/** A leaving host that the inventory has under no name may be hidden behind a template or in an unread file. */
+function hiddenHostNotes(all: Inventories, world: World, change: Change, before: HostAddresses): string[] {
+  const hidden = [
+    ...leavingMasters(change).filter((name) => name in before),
+    ...leavingHostNames(change).filter((name) => leavesAsNode(name, change)),
+  ].filter((name) => namesInInventory(all, identityOf(name, change)).size === 0);
+  if (hidden.length === 0) return [];
+  const note = (names: readonly string[], why: string): string =>
+    `the inventory has ${firstOfList(names, 10)} by no name or address, and ${why}`;
+  const templated = templatedHosts(all.resolved);
+  const template = `the ansible_host of ${firstOfList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
+  const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(all.beside)];
+  if (reasons.length > 0) return reasons.map((why) => note(hidden, why));
+  // the inventory is edited after the Node is deleted, so an earlier run may have taken out one that has none
+  const registered = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
+  const nodes = hidden.filter((name) => leavesAsNode(name, change) && registered.has(name));
+  const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";
+  return nodes.length === 0 ? [] : [note(nodes, remedy)];
+}
+
+function ansibleNotes({ ansible }: World): string[] {
+  if (ansible === undefined || "difference" in ansible) return [];
+  const what =
+    ansible.back === undefined
+      ? "the leaving hosts would leave the inventory"
+      : `${ansible.back.join(", ")} would come back into the inventory${ansible.alsoOut ? ", and the leaving hosts would leave it" : ""}`;
+  return "agrees" in ansible
+    ? [`ansible-inventory, asked on copies, agrees that nothing but ${what}`]
+    : [`ansible-inventory was not asked (${ansible.unanswered}): our own resolver alone proves the inventory's edit`];
+}

@@ -1,0 +1,139 @@
+/**
+ * The URL of the API to recommend in place of a leaving master's. A kubelet accepts only names in the API's
+ * certificate, and openshift-ansible never puts a load balancer's own address there.
+ */
+import { parse } from "yaml";
+import { z } from "zod";
+import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { ApiUrl } from "../../cluster/leftovers/places.ts";
+import { apiCertificatePath } from "../../cluster/master/certificates.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { identityOf, usualApiPort } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { bracketed, canonicalAddress } from "../../formats/addresses.ts";
+
+/** A master that stays, and what its configuration says of the API's names. */
+interface ApiServer {
+  readonly name: string;
+  readonly facts: MasterFacts;
+  readonly settings: z.infer<typeof masterConfigSchema>;
+}
+
+/** For each staying host: a name in all masters' certificates, else the host's own, else how to look one up. */
+export function apiUrls(world: World, change: Change): (host: string) => ApiUrl {
+  const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
+    const facts = world.hosts[name];
+    return isReachable(facts) ? [{ name, facts, settings: apiSettings(facts) }] : [];
+  });
+  const shared = sharedUrl(masters, world, change);
+  return (host) => {
+    const url = shared ?? ownUrl(masters.find(({ name }) => name === host));
+    return url === undefined ? urlToLookUp(masters[0]) : { url, gap: "" };
+  };
+}
+
+const urlToLookUp = (master: ApiServer | undefined): ApiUrl => ({
+  url: `https://<name of the API>:${master?.facts.apiPort ?? usualApiPort}`,
+  gap: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
+});
+
+/** What the cluster uses already, then what is declared; a name of one master only where nothing else is proved. */
+function sharedUrl(masters: readonly ApiServer[], world: World, change: Change): string | undefined {
+  const candidates = [
+    ...masters.flatMap(({ name }) => usedUrls(name, world)),
+    ...masters.flatMap(({ settings: { oauthConfig } }) => [oauthConfig.masterURL, oauthConfig.masterPublicURL]),
+    ...declaredUrls(world, change),
+  ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
+  const isProved = (host: string) =>
+    masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => isShown(host, master));
+  const proved = candidates.filter((url) => isProved(hostIn(url)));
+  const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
+  const best = proved.find((url) => !masterNames.has(canonicalAddress(hostIn(url)))) ?? proved[0];
+  return best && urlWithPort(best);
+}
+
+/** A master's own name is in its own certificate; its `oc` and kubelet may ask itself. */
+function ownUrl(master: ApiServer | undefined): string | undefined {
+  if (master === undefined) return undefined;
+  const { name, facts } = master;
+  const hostname = [facts.identity.fullName, facts.identity.hostname, name].find(
+    (candidate) => candidate && isShown(candidate, master),
+  );
+  return hostname && `https://${bracketed(hostname)}:${facts.apiPort}`;
+}
+
+const hostIn = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, "$1");
+const urlWithPort = ({ protocol, hostname, port }: URL): string =>
+  `${protocol}//${hostname}:${port === "" ? 443 : port}`;
+
+const usedUrls = (name: string, { leftovers }: World): string[] => {
+  const facts = leftovers?.hosts[name];
+  const files = isReachable(facts) ? (facts.kubeconfigs ?? []) : [];
+  return files.flatMap(({ path, server }) => (path === masterPaths.adminKubeconfig ? [server] : []));
+};
+
+const declaredUrls = ({ balancers }: World, { settings }: Change): string[] =>
+  Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
+    if (entry.kind !== "haproxy") return [`https://${bracketed(name)}:${entry.apiPort}`];
+    const facts = balancers[name];
+    const api = `https://${apiThroughBalancer(entry, isReachable(facts) ? facts : undefined)}`;
+    const port = URL.canParse(api) ? new URL(api).port : "";
+    return [api, `https://${bracketed(name)}:${port === "" ? usualApiPort : port}`];
+  });
+
+const namesOf = (name: string, change: Change): string[] =>
+  [name, ...identityOf(name, change).addresses].map(canonicalAddress);
+
+/** By its name or address, or by a name that leads there alone. */
+function isLeavingHost(host: string, { leftovers }: World, change: Change): boolean {
+  const leavingNames = new Set(leavingMasters(change).flatMap((name) => namesOf(name, change)));
+  const resolved = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
+    isReachable(facts) ? (facts.api ?? []) : [],
+  );
+  return (
+    leavingNames.has(canonicalAddress(host)) ||
+    resolved.some(
+      ({ name, addresses }) =>
+        name === host && addresses.every((address) => leavingNames.has(canonicalAddress(address))),
+    )
+  );
+}
+
+/** Asked for this name, the master's API shows the cluster's own certificate, and that covers the name. */
+function isShown(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
+  if (servingInfo.certFile !== undefined && !apiCertificatePath.endsWith(`/${servingInfo.certFile}`)) return false;
+  // named certificates are mostly signed by another authority, which no kubeconfig trusts
+  if (servingInfo.namedCertificates.some(({ names }) => names.some((name) => covers(name, host)))) return false;
+  const names = facts.certificates.find(({ path }) => path === apiCertificatePath)?.names ?? [];
+  return names.some((name) => covers(name, host));
+}
+
+const covers = (name: string, host: string): boolean =>
+  canonicalAddress(name) === canonicalAddress(host) ||
+  (name.startsWith("*.") && canonicalAddress(name).slice(1) === canonicalAddress(host).replace(/^[^.]+/, ""));
+
+const optionalText = z.string().optional().catch(undefined);
+const noNames: { names: string[] }[] = [];
+const masterConfigSchema = z.object({
+  oauthConfig: z
+    .object({ masterURL: optionalText, masterPublicURL: optionalText })
+    .catch({ masterURL: undefined, masterPublicURL: undefined }),
+  servingInfo: z
+    .object({
+      certFile: optionalText,
+      namedCertificates: z.array(z.object({ names: z.array(z.string()).catch([]) })).catch(noNames),
+    })
+    .catch({ certFile: undefined, namedCertificates: noNames }),
+});
+
+/** The API's names in master-config.yaml; a file that is not understood is refused elsewhere. */
+function apiSettings({ files: { masterConfig } }: MasterFacts): z.infer<typeof masterConfigSchema> {
+  try {
+    return masterConfigSchema.parse(parse(masterConfig?.text ?? "", { uniqueKeys: false, logLevel: "silent" }) ?? {});
+  } catch {
+    return masterConfigSchema.parse({});
+  }
+}

@@ -1,0 +1,108 @@
+/** Asks every host that can be reached, and the cluster, who still names the hosts that leave. Reads only. */
+import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
+import { largestFile } from "../../cluster/host/framed-output.ts";
+import type { HostPatterns } from "../../cluster/host/patterns.ts";
+import { clusterLeftovers, clusterLeftoversScript } from "../../cluster/leftovers/cluster.ts";
+import {
+  type HostLeftovers,
+  type Leftovers,
+  hostLeftovers,
+  hostLeftoversScript,
+} from "../../cluster/leftovers/host-files.ts";
+import { nodeFacts } from "../../cluster/master/facts.ts";
+import { nodeProbe } from "../../cluster/master/probe.ts";
+import { type LookAccess, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
+import type { Probes, SearchedHost, SearchedNode } from "../../engine/lifecycle/probes.ts";
+import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { askHost } from "../../remote/host/host.ts";
+import { leavingPatterns } from "./findings.ts";
+
+/** Reads `world.leftovers`, if a host leaves. Never throws: a silent host is `unreachable`. */
+export function lookForLeftovers(session: LookAccess, world: World, change: Change): Promise<Partial<World>> {
+  // a node asks the control plane, and nothing of another node
+  const isForNodes = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
+  const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
+  return searchForLeftovers(session, world, change, staying);
+}
+
+/** @param staying the hosts whose files are searched */
+export async function searchForLeftovers(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  staying: HostAddresses,
+): Promise<Partial<World>> {
+  const looked = leavingPatterns(world, change);
+  if (looked.length === 0) return {};
+  // a leaving master that stays as a load balancer keeps its own files for a return
+  const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
+  const answers = probeHosts(session, world, searched, async (host, name) => {
+    const facts = factsInAnyRole(world, name);
+    if (facts === undefined) return { unreachable: "it was not looked at" };
+    return earlierSearch(facts, looked) ?? session.driver.probes.hostLeftovers(host, looked);
+  });
+  const [hosts, cluster] = await Promise.all([answers, askCluster(session, world, change, looked)]);
+  return { leftovers: { hosts, cluster } };
+}
+
+/** A node's facts may include this search already. */
+function earlierSearch(
+  { search }: Partial<SearchedNode>,
+  retiring: readonly SearchedHost[],
+): HostLeftovers | undefined {
+  return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
+}
+
+const looking = (deadline: number) => ({
+  what: "looking for who names the leaving hosts",
+  deadline,
+  limit: 2 ** 20,
+});
+
+const namesOf = (hosts: readonly SearchedHost[]): string[] => hosts.map(({ name }) => name);
+const patternsOf = (hosts: readonly SearchedHost[]): HostPatterns[] => hosts.map(({ words }) => words);
+
+export const probeHostLeftovers: Probes["hostLeftovers"] = (host, retiring) =>
+  askHost(host, hostLeftoversScript(patternsOf(retiring)), looking(30), (stdout) =>
+    hostLeftovers(stdout, namesOf(retiring)),
+  );
+
+const betweenAnswers = "-- leftovers --";
+
+export const probeSearchedNode: Probes["searchedNode"] = (host, retiring) => {
+  const script = [nodeProbe(), sh`echo ${betweenAnswers}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
+  return askHost(host, script, { ...looking(90), limit: 8 * largestFile }, (stdout) => {
+    const [facts = "", found = ""] = stdout.split(`\n${betweenAnswers}\n`);
+    return { ...nodeFacts(facts), search: { retiring, found: hostLeftovers(found, namesOf(retiring)) } };
+  });
+};
+
+export const probeClusterLeftovers: Probes["clusterLeftovers"] = (host, retiring) =>
+  askHost(host, clusterLeftoversScript(patternsOf(retiring)), looking(90), (stdout) =>
+    clusterLeftovers(stdout, namesOf(retiring)),
+  );
+
+/** Through a master that stays and answers; a second one is asked when the first cannot tell all. */
+async function askCluster(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  retiring: readonly SearchedHost[],
+): Promise<Leftovers["cluster"]> {
+  const { cluster } = world;
+  const silent = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
+  // it has just been tried: each of many questions would wait for its own time-out
+  if (silent !== undefined) return { unreachable: silent };
+  const through = Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
+  let last: Leftovers["cluster"] = { unreachable: "no master to ask" };
+  for (const [name, address] of through.slice(0, 2)) {
+    last = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
+    if (isReachable(last) && last.unknown.length === 0) return last;
+  }
+  return last;
+}

@@ -1,0 +1,246 @@
+/**
+ * Each leftover, with the resource that removes it or with advice for the administrator. A resource counts only if its
+ * planned edit really takes the host out of that line: a table of files would promise more than is done.
+ */
+import { deletableLines, judgeEntries } from "../../actions/hosts-file/verdicts.ts";
+import { type Unreachable, isReachable } from "../../cluster/host/facts.ts";
+import { type HostPatterns, hostPatterns, linesNaming, memberPatterns } from "../../cluster/host/patterns.ts";
+import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
+import type { Asker, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
+import type { HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
+import { objectAdvice, objectWords } from "../../cluster/leftovers/objects.ts";
+import { type AdviceFacts, adviceFor, isKubeconfig } from "../../cluster/leftovers/places.ts";
+import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
+import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
+import {
+  isLeaving,
+  keepsBalancer,
+  leavesAs,
+  leavingAs,
+  leavingHostNames,
+  leavingHosts,
+  stayingHosts,
+  staysAs,
+} from "../../engine/model/change-hosts.ts";
+import { hostApiPort, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { apiUrls } from "./api-url.ts";
+
+/** It only leaves etcd, and is declared as something else or is a Node. */
+export const staysOtherwise = (name: string, { cluster }: World, change: Change): boolean =>
+  !leavesAs(name, change, "master", "node") &&
+  (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
+
+/** What is looked for, of each leaving host that is still visited. */
+export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
+  const { settings } = change;
+  const others = Object.fromEntries(
+    Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
+  );
+  // a node that keeps its etcd member or its load balancer is still named rightly
+  return Object.keys(leavingAs(change, "master", "etcd", "node"))
+    .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
+    .map((name) => {
+      if (staysOtherwise(name, world, change))
+        return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
+      const alike = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
+      return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...alike }) };
+    });
+}
+
+/** Everything that still names a host that leaves; empty when nobody looked for leftovers. */
+export function leftoverFindings(world: World, change: Change): Finding[] {
+  const { leftovers } = world;
+  if (leftovers === undefined) return [];
+  const words = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
+  const plans = planRemovals(world, change);
+  const cleanup = judgeEntries(world, change);
+  const api = apiUrls(world, change);
+  const unit = nodeServiceOf(world);
+  const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {
+    if (!isReachable(facts)) return [];
+    const forAdvice = { api: api(on), unit };
+    const servers = kubeconfigFindings(on, facts, words, change, forAdvice);
+    const others = facts.named.flatMap((mention): Finding[] => {
+      const { leaving, path, lines } = mention;
+      // its own etcd.conf and manifest are kept for its return
+      if (leaving === on) return [];
+      const place = { leaving, on, what: path };
+      const word = words.get(leaving);
+      const removal =
+        path === hostsFilePath
+          ? { type: "HostsFile", lines: deletableLines(cleanup[on], leaving) }
+          : word && plannedRemoval(plans, on, path, word.whole);
+      const gone = new Set(removal?.lines);
+      const led = new Set(
+        servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
+      );
+      const known = facts.kubeconfigs?.find((file) => file.path === path);
+      if (known && isThroughOwnBalancer(known.server, leaving, change)) for (const line of known.lines) led.add(line);
+      const fixed = lines.filter((line) => gone.has(line));
+      const left = lines.filter((line) => !gone.has(line) && !led.has(line));
+      const kubeconfig = known && { cluster: known.cluster, isCurrent: false };
+      const unless = keepsBalancer(leaving, change)
+        ? "keep it if it refers to the load balancer on that host; otherwise "
+        : "";
+      const advice = unless + adviceFor({ path, leaving, ...forAdvice, ...(kubeconfig && { kubeconfig }) });
+      const harmless = known && ({ isHarmless: true } as const);
+      // a kubeconfig that is not understood may lead there
+      const asks = isKubeconfig(path) && known === undefined ? askerOf(path, on, change) : undefined;
+      return [
+        ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
+        ...(left.length > 0
+          ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmless }]
+          : []),
+      ];
+    });
+    return [...servers, ...others];
+  });
+  const inCluster = isReachable(leftovers.cluster)
+    ? leftovers.cluster.named.map((mention) => objectFinding(mention, plans))
+    : [];
+  const masters = onlyLeavingAs(change, "master");
+  return [
+    // nobody loses the API by a host that only leaves etcd
+    ...inFiles.map(({ asks, ...finding }) =>
+      asks && isLeaving(finding.leaving, masters) ? { ...finding, asks } : finding,
+    ),
+    ...apiNameFindings(leftovers, masters, words),
+    ...inCluster,
+    ...nodeFindings(world, masters, plans),
+  ];
+}
+
+/** A cluster is OKD's or OCP's as a whole. */
+const nodeServiceOf = ({ hosts }: World): string =>
+  Object.values(hosts).flatMap((facts) => (isReachable(facts) ? (facts.nodeService?.unit ?? []) : []))[0] ??
+  nodeServiceUnits[0];
+
+/** A URL that leads to this host reaches its haproxy, which stays, and not its API. */
+const isThroughOwnBalancer = (url: string, name: string, change: Change): boolean =>
+  keepsBalancer(name, change) &&
+  URL.canParse(url) &&
+  Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
+
+/** The program that depends on this kubeconfig; undefined if only people use it. */
+function askerOf(path: string, on: string, change: Change): Asker | undefined {
+  // its kubelet was stopped when it was retired
+  if (keepsBalancer(on, change) && !staysAs(on, change, "node")) return undefined;
+  if (path.startsWith("/etc/origin/node/")) return "kubelet";
+  if (!staysAs(on, change, "master")) return undefined;
+  if (path === masterPaths.adminKubeconfig) return "oc";
+  return path === "/etc/origin/master/openshift-master.kubeconfig" ? "controllers" : undefined;
+}
+
+/** Kubeconfigs whose current context leads to a leaving host. */
+function kubeconfigFindings(
+  on: string,
+  { kubeconfigs = [] }: HostLeftovers,
+  words: ReadonlyMap<string, HostPatterns>,
+  change: Change,
+  forAdvice: Pick<AdviceFacts, "api" | "unit">,
+): Finding[] {
+  return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
+    [...words].flatMap(([leaving, { short }]): Finding[] => {
+      if (linesNaming(server, short).length === 0 || isThroughOwnBalancer(server, leaving, change)) return [];
+      const left = adviceFor({ path, leaving, ...forAdvice, kubeconfig: { cluster, isCurrent: true } });
+      const asks = askerOf(path, on, change);
+      return [{ leaving, on, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
+    }),
+  );
+}
+
+/** DNS names of the API that resolve to a leaving host, as they do in a cluster without a load balancer. */
+function apiNameFindings({ hosts }: Leftovers, change: Change, words: ReadonlyMap<string, HostPatterns>): Finding[] {
+  const leaving = leavingHostNames(change).map((name) => ({
+    name,
+    own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
+  }));
+  return Object.entries(hosts).flatMap(([on, facts]) =>
+    (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
+      leaving.flatMap((host): Finding[] => {
+        const matching = addresses.filter((address) => host.own.has(canonicalAddress(address)));
+        const isItsOwn = linesNaming(name, words.get(host.name)?.short ?? "$^").length > 0;
+        if (matching.length === 0 || isItsOwn || host.own.has(canonicalAddress(name))) return [];
+        const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
+        const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
+        const asks = askerByName({ name, leaving: host.name }, on, facts, change);
+        if (asks === undefined) return [];
+        if (others.length === 0)
+          return [
+            {
+              ...place,
+              asks,
+              outcome: { left: `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay` },
+            },
+          ];
+        const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
+        return [{ ...place, outcome: { left } }];
+      }),
+    ),
+  );
+}
+
+/** The program that reaches the leaving host's API by this name; undefined if none does. */
+function askerByName(
+  { name, leaving }: { readonly name: string; readonly leaving: string },
+  on: string,
+  facts: HostLeftovers | Unreachable,
+  change: Change,
+): Asker | undefined {
+  const { kubeconfigs } = isReachable(facts) ? facts : {};
+  if (kubeconfigs === undefined) return "kubelet";
+  const askers = kubeconfigs.flatMap(({ path, server }) =>
+    new URL(server).hostname === name.toLowerCase() && !isThroughOwnBalancer(server, leaving, change)
+      ? (askerOf(path, on, change) ?? [])
+      : [],
+  );
+  return askers.includes("oc") ? "oc" : askers[0];
+}
+
+const hasStep = (plans: RemovalSteps, type: string, is: (step: Step) => boolean): boolean =>
+  plans.some((plan) => plan.type === type && plan.steps.some(is));
+
+function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
+  const { leaving, kind, namespace, name, key } = mention;
+  const outcome = ((): FindingOutcome => {
+    if (namespace === "default" && name === "kubernetes" && key === "addresses")
+      return hasStep(plans, "ServiceEndpoints", (step) => step.do === "await-endpoints")
+        ? { fixedBy: "ServiceEndpoints" }
+        : {
+            left: `\`oc get ${objectWords(mention).join(" ")}\`: the API there still runs, or its lease has not run out`,
+          };
+    if (key === "leader" || key === "holderIdentity")
+      return hasStep(plans, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
+        ? { fixedBy: "Controllers" }
+        : {
+            left: "it runs out by itself within a minute and another host takes it; if it does not, nobody runs what it stands for: look at the controllers' logs of the masters that stay",
+          };
+    return { left: objectAdvice(mention) };
+  })();
+  const object = namespace === "" ? name : `${namespace}/${name}`;
+  return { leaving, on: "the cluster", what: `${kind} ${object} (${key})`, lines: [], outcome };
+}
+
+function nodeFindings(world: World, change: Change, plans: RemovalSteps): Finding[] {
+  const known = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
+  return leavingPatterns(world, change)
+    .filter(({ name }) => known.includes(name))
+    .map(({ name }) => ({
+      leaving: name,
+      on: "the cluster",
+      what: `Node ${nodeNameOf(name, change)}`,
+      lines: [],
+      outcome: hasStep(plans, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
+        ? { fixedBy: "NodeRemoval" }
+        : { left: `\`oc delete node ${nodeNameOf(name, change)}\`` },
+    }));
+}
+
+export const isLeftToPeople = (outcome: FindingOutcome): outcome is { readonly left: string } => "left" in outcome;

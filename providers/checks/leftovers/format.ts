@@ -1,0 +1,54 @@
+/** The leftovers as sentences, bounded in number: one sentence covers the same file on many hosts. */
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
+import type { World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+
+/** The hosts, files and objects that could not be searched; one line each. */
+export function unsearchedPlaces(world: World): string[] {
+  const { leftovers } = world;
+  if (leftovers === undefined) return [];
+  const hosts = Object.entries(leftovers.hosts).flatMap(([name, facts]) =>
+    isReachable(facts)
+      ? [
+          ...(facts.cut === "" ? [] : [`${name}, of which only a part was told (${facts.cut})`]),
+          ...(facts.unread.length === 0 ? [] : [`${name}: ${firstOfList(facts.unread, 3)}`]),
+        ]
+      : [`${name} (${facts.unreachable})`],
+  );
+  const cluster = isReachable(leftovers.cluster)
+    ? leftovers.cluster.unknown.map((why) => `the cluster: ${why}`)
+    : [`the cluster's objects (${leftovers.cluster.unreachable})`];
+  const all = [...hosts, ...cluster];
+  return all.length <= 12 ? all : [...all.slice(0, 12), `${all.length - 12} more`];
+}
+
+/** The most sentences that are shown. */
+const mostNamed = 20;
+
+/** A file that refers to several leaving hosts is one place, with the lines of all of them. */
+const mergeByPlace = (some: readonly Finding[], say: (outcome: FindingOutcome) => string): Finding[] =>
+  [...groupBy(some, ({ on, what, outcome }) => `${on}\0${what}\0${say(outcome)}`).values()].map((same) => ({
+    ...same[0],
+    lines: [...new Set(same.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
+  }));
+
+/** One sentence for a place on all its hosts: `/etc/hosts:7 on master-0, master-1: delete the line …`. */
+export function findingsInWords(some: readonly Finding[], say: (outcome: FindingOutcome) => string): string[] {
+  const groups = new Map<string, { what: string; on: string[]; say: string }>();
+  for (const finding of mergeByPlace(some, say)) {
+    const what =
+      finding.lines.length === 0 ? finding.what : `${finding.what}:${firstOfList(finding.lines.map(String), 5)}`;
+    const key = `${what}\0${say(finding.outcome)}`;
+    const group = groups.get(key) ?? { what, on: [], say: say(finding.outcome) };
+    groups.set(key, { ...group, on: [...group.on, finding.on] });
+  }
+  const sentences = [...groups.values()].map(
+    ({ what, on, say }) =>
+      `${what}${on[0] === "the cluster" ? "" : ` on ${firstOfList(on, 6)}`}${say === "" ? "" : `: ${say}`}`,
+  );
+  return sentences.length <= mostNamed
+    ? sentences
+    : [...sentences.slice(0, mostNamed), `${sentences.length - mostNamed} more places`];
+}

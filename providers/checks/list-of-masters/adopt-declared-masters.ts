@@ -1,0 +1,110 @@
+/** A newly declared master must work as one already: with a Node, an endpoint, and a place in the pools. */
+import { identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  leavesAs,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../../engine/model/change-hosts.ts";
+import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
+import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
+import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
+import { isEtcdApart } from "../../formats/roles.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { planInventoryReturn } from "../../resources/ansible-inventory/plan-return.ts";
+import { brokenHosts } from "../broken-hosts.ts";
+
+/** Only new masters are checked; later drift is reported by the resources. */
+export const checkAdoption: PreflightCheck = (world, change, before) => {
+  // if no API is ready, another refusal says so
+  const isSilent = stayingMasters(change).every((name) => brokenHosts(world, change).api.has(name));
+  const unasked = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
+  const clusterGone = (isSilent ? [] : unasked).map(
+    (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
+  );
+  const fresh = stayingMasters(change).filter((name) => before === undefined || !(name in before));
+  const unlisted = stayingMasters(change).flatMap((name) => missingFromEtcdGroup(name, world, change));
+  if (fresh.length === 0) return { passing: clusterGone, left: unlisted };
+  return {
+    refusals: fresh.flatMap((name) => [...refuseIncomplete(name, world, change)]),
+    passing: clusterGone,
+    // a retirement puts the counts right
+    notes: nobodyLeaves(change)
+      ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
+      : [],
+    left: [...(before === undefined ? [] : fresh.flatMap((name) => missingFlannel(name, world, change))), ...unlisted],
+  };
+};
+
+function* refuseIncomplete(name: string, { cluster, balancers }: World, change: Change): Generator<Refusal> {
+  if (isReachable(cluster) && cluster.unknown.length === 0) {
+    if (!cluster.nodes.some((node) => node.name === name))
+      yield new Refusal("node-missing", `${name} is declared and has no Node object: register its node first`, {
+        about: name,
+      });
+    if (!cluster.endpoints.addresses.includes(stayingHosts(change)[name]?.address ?? ""))
+      yield new Refusal(
+        "endpoint-missing",
+        `${name} is declared and ${stayingHosts(change)[name]?.address ?? ""} is not among the addresses of the kubernetes service (${cluster.endpoints.addresses.join(", ")})`,
+        { about: name },
+      );
+  }
+  if (adoptedMasters(change).includes(name) || change.hosts[name]?.isAdoptedLater) return;
+  for (const [balancer, facts] of Object.entries(balancers)) {
+    if (!isReachable(facts) || facts.config.files.length === 0) continue;
+    if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))
+      yield new Refusal(
+        "server-line-missing",
+        `${name} is declared and ${balancer} has no server line for ${stayingHosts(change)[name]?.address ?? ""}: add it to the pool first`,
+        { about: `${name} ${balancer}` },
+      );
+  }
+}
+
+/** A scale-up may have left this undone, and no step does it. */
+function missingFlannel(name: string, { hosts }: World, change: Change): string[] {
+  const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
+  return isReachable(hosts[name]) && !hasFlannel(name) && stayingMasters(change).some(hasFlannel)
+    ? [`${name} runs no flanneld, as other masters do: set it up there`]
+    : [];
+}
+
+/** After a scale-up, or a rejoin that the state does not know of. */
+function missingFromEtcdGroup(name: string, world: World, change: Change): string[] {
+  const { hosts, inventory } = world;
+  if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
+  const listed = unlessRefused(() => hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]));
+  const isManual = listed?.length === 0 && unlessRefused(() => planInventoryReturn(world, change))?.length === 0;
+  return isManual ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
+}
+
+function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {
+  const config = ifReachable(world.hosts[name])?.files.masterConfig;
+  if (config === undefined) return;
+  const count = unlessRefused(() => masterCountOf(config.text));
+  const urls = unlessRefused(() => clientUrls(config.text))?.length;
+  const expected = stayingMasters(change).length;
+  const members = Object.keys(hostsOfStayingMembers(change)).length;
+  if (count !== undefined && count !== expected)
+    yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
+  if (urls !== undefined && urls !== members)
+    yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${isEtcdApart(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
+}
+
+/** Notes the Node of each new or leaving master whose Node has another name. */
+export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
+  const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
+    const node = nodeNameOf(name, change);
+    const isNews = !(name in before) || leavesAs(name, change, "master");
+    return node === name || !isNews ? [] : [`${name} is the Node ${escapeControls(node)}`];
+  });
+  return { notes: pairs.length === 0 ? [] : [pairs.join(", ")] };
+};

@@ -1,0 +1,75 @@
+/** Refused changes of the list: a new address, and a retired master elsewhere. */
+import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
+import { type Ledger, type Removal, removalsOn } from "../../engine/ledger/ledger.ts";
+import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../../engine/model/check-result.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { membersFitting, stayingEtcd } from "../../engine/model/members.ts";
+import { retiredWhen } from "../../engine/model/returns.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { isNewMaster } from "../host-identities.ts";
+
+export const checkListChange: PreflightCheck = (_world, change, before) => {
+  if (before === undefined) return {};
+  const moved = stayingMasters(change).filter(
+    (name) => name in before && before[name] !== stayingHosts(change)[name]?.address,
+  );
+  const refusals = moved.map(
+    (name) =>
+      new Refusal(
+        "address-changed",
+        `the address of ${name} changes from ${before[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`,
+        { about: name },
+      ),
+  );
+  return { refusals };
+};
+
+/** A retired master comes back only at its own address, as it was left. Any other refusal would only follow from this one. */
+export function refuseDeclaredAgain(
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+  stored: Ledger,
+): Refusal[] {
+  return Object.entries(removalsOn(stored, "master")).flatMap(([name, removal]) => {
+    const { address, left } = removal;
+    if (!isNewMaster(name, change, before)) return [];
+    const hadMember = stored.hosts[name]?.identity?.member !== undefined;
+    if (!hasLeftCluster(name, world, change, hadMember)) return refuseOtherMaster(name, removal, change, stored);
+    const why =
+      stayingHosts(change)[name]?.address === address
+        ? ", and is a Node that is no master now: take"
+        : ` at ${address}, and comes back only there: correct the address; or take`;
+    return new Refusal(
+      "declared-again",
+      `${name} was retired ${retiredWhen(left)}${why} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
+      { about: name },
+    );
+  });
+}
+
+/** Another master was set up at the retired one's address. The old line must not become that master's. */
+function refuseOtherMaster(
+  name: string,
+  { address, left, inherited }: Removal,
+  change: Change,
+  stored: Ledger,
+): Refusal[] {
+  const [was, is] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
+  // the first releases did not store the name of a Node
+  if (inherited === true || is === was || is === name || stayingHosts(change)[name]?.address !== address) return [];
+  const other = escapeControls(is);
+  const text = `${name} was retired ${retiredWhen(left)}, and its address now belongs to another master, the Node ${other}. Take that line out, and declare that master under its own name: \`${other}: { address: ${address} }\``;
+  return [new Refusal("declared-again", text, { about: name })];
+}
+
+/** Judged by the etcd member if the host had one, since a Node may register itself again. */
+export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
+  const view = stayingEtcd(world, change);
+  if (view === undefined || membersFitting(name, change, view.etcd.members).length > 0) return false;
+  const { cluster } = world;
+  return hadMember || (isReachable(cluster) && !cluster.nodes.some((node) => node.name === name));
+}

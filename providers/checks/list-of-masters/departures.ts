@@ -1,0 +1,319 @@
+/**
+ * Who leaves by this change, and who has left for good. Machines, names and addresses are used again, so neither a
+ * missing line nor a begun retirement proves that the host at the old address is still that master.
+ * - a declared host's name or address is never removed on behalf of a leaving one
+ * - a master is known by its etcd member, its Node and its machine id, as the last `up` saw them
+ * - a host that the cluster no longer knows is only taken out of files, and only where they name it as a master
+ */
+import type { ClusterNode } from "../../cluster/api/facts.ts";
+import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import type { Situation } from "../../engine/ledger/decision.ts";
+import {
+  type Identity,
+  type Operation,
+  type Operations,
+  type Removal,
+  isReturn,
+  isUnfinished,
+  linesIn,
+  masterRoles,
+  operationsOn,
+} from "../../engine/ledger/ledger.ts";
+import { begunRetirements, deletedMasters } from "../../engine/ledger/requests.ts";
+import { withHostNames, withLeaving, withLogIns, withRejoining, withRetired } from "../../engine/model/change-edits.ts";
+import {
+  hostNamesOf,
+  leavingHostNames,
+  leavingHosts,
+  logInsOf,
+  retiredMasters,
+  stayingAs,
+  stayingMasters,
+} from "../../engine/model/change-hosts.ts";
+import { type Successor, successorOf } from "../../engine/model/declared-hosts.ts";
+import { differingMachine, identityOf } from "../../engine/model/identity.ts";
+import type { Change, Foothold, World } from "../../engine/model/world.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { namesInInventory } from "../../formats/inventory/files.ts";
+import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import {
+  type ClusterTrace,
+  type IdentityKind,
+  clusterTraceOf,
+  identityOfRetiring,
+  isTraceUnknown,
+} from "../host-identities.ts";
+import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
+import { undeclaredSightings } from "./undeclared/sightings.ts";
+import { halfRetiredHosts } from "./undeclared/verdicts.ts";
+
+export interface Retirements {
+  /** Those of this run, and the latest operation of every other master. */
+  readonly operations: Operations<"master">;
+  /** The masters that were judged: deleted lines, and begun retirements that the cluster still shows. */
+  readonly candidates: ClusterHosts;
+  /** @see Decision.named */
+  readonly named: Readonly<Record<string, readonly Foothold[]>>;
+  /** @see Decision.over */
+  readonly over: Readonly<Record<string, string>>;
+  readonly refusals: readonly Refusal[];
+}
+
+type DepartureVerdict =
+  | { readonly is: "leaving" }
+  | { readonly is: "named"; readonly at: readonly Foothold[] }
+  | { readonly is: "over"; readonly why: string }
+  | { readonly is: "refused"; readonly why: Refusal };
+
+/** @param survey has the begun retirements as leaving only if the cluster still lists their hosts */
+export function decideRetirements(situation: Situation, survey: Change): Retirements {
+  const { ledger, world, isFirstRun } = situation;
+  const { settings } = survey;
+  const begun = begunRetirements(ledger, settings);
+  const found = isFirstRun ? halfRetiredHosts(world, situation.change) : {};
+  const unfinished = { ...begun, ...deletedMasters(ledger, settings) };
+  const candidates = filterKeys(leavingHosts(survey), (name) => name in unfinished);
+  const retiring = withRetired(withLeaving(situation.change, candidates), {
+    ...retiredMasters(situation.change),
+    ...addressesOf(candidates),
+  });
+  const names = { ...hostNamesOf(survey), ...hostNamesOf(situation.change) };
+  const change = withLogIns(withHostNames(retiring, names), logInsOf(survey));
+  const verdicts = mapValues(candidates, (_host, name) => judgeDeparture(name, { ...situation, change }));
+  const retirements = mapValues({ ...unfinished, ...found }, (address, name): Operation<"master"> | undefined => {
+    const last = ledger.hosts[name]?.operations?.master;
+    const earlier = last?.direction === "out" && name in begun ? last : undefined;
+    const verdict = verdicts[name]?.is ?? (name in found ? "leaving" : undefined);
+    if (verdict === undefined) return earlier && { ...earlier, state: situation.hasSilentHosts ? "waiting" : "done" };
+    if (verdict === "over") return earlier && { ...earlier, state: "superseded" };
+    const retirement = newRetirement(name, address, { ...situation, change });
+    return { ...retirement, ...earlier, state: "open" };
+  });
+  return {
+    operations: { ...filterKeys(operationsOn(ledger, "master"), (name) => !(name in unfinished)), ...retirements },
+    candidates,
+    named: mapValues(verdicts, (verdict) => (verdict.is === "named" ? verdict.at : undefined)),
+    over: mapValues(verdicts, (verdict) => (verdict.is === "over" ? verdict.why : undefined)),
+    refusals: Object.values(verdicts).flatMap((verdict) => (verdict.is === "refused" ? [verdict.why] : [])),
+  };
+}
+
+function newRetirement(name: string, address: string, { ledger, world, change, newId }: Situation): Removal {
+  const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
+  const { node } = clusterTraceOf(name, world, change);
+  // a return that is given up may not have put the labels and egress IPs back yet
+  const unrestored = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
+  const { marks } = unrestored ?? node ?? {};
+  const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
+  const hadMember =
+    identity?.member !== undefined || (isReturn(last) && isUnfinished(last) && last.roles.includes("etcd"));
+  return {
+    id: newId("master", name),
+    address,
+    roles: masterRoles,
+    state: "open",
+    direction: "out",
+    ...(isReachable(time) && /^\d{1,12}$/.test(String(time.identity.time)) && { left: String(time.identity.time) }),
+    ...(marks && { marks }),
+    ...(unrestored?.egress && { egress: unrestored.egress }),
+    ...(hadMember && { hadMember }),
+    ...(isReturn(last) && isUnfinished(last) && last.lostMember !== undefined && { lostMember: last.lostMember }),
+  };
+}
+
+/**
+ * If a master of the state has left without this state's doing, the state is outdated. Another missing line may then
+ * just be forgotten, so no working master or node is retired for it.
+ * @param nodes those whose lines were deleted, and that have their Nodes
+ */
+export function refuseOldState(
+  { candidates, named, over }: Retirements,
+  nodes: HostAddresses,
+  { ledger, world }: Situation,
+): Refusal[] {
+  const before = linesIn(ledger, "master");
+  const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
+  const gone = Object.keys(deleted).filter((name) => name in named || name in over);
+  const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") === true;
+  const masters = filterKeys(deleted, (name) => !gone.includes(name) && hasApi(name));
+  return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
+    const whole = Object.keys(hosts);
+    if (gone.length === 0 || whole.length === 0) return [];
+    const lines = firstOfList(
+      whole.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
+      10,
+    );
+    return new Refusal(
+      "state-old",
+      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${firstOfList(whole, 10)} ${whole.length === 1 ? "is" : "are"} to go, or ` +
+        `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
+      { about: list },
+    );
+  });
+}
+
+function judgeDeparture(name: string, { ledger, world, change }: Situation): DepartureVerdict {
+  const address = leavingHosts(change)[name]?.address ?? name;
+  const known = identityOfRetiring(name, ledger, world);
+  const before = linesIn(ledger, "master");
+  const isNow = name in before;
+  const trace = clusterTraceOf(name, world, change);
+  // a retirement ends the API before the member and the Node go: one that serves without them was switched on again
+  const works =
+    trace.members.length > 0 || (trace.serves && isNow) || (trace.node !== undefined && trace.node.master !== false);
+  const other =
+    differenceFromLastUp(trace, known, world.hosts[name]) ?? (isNow ? undefined : memberAddedSince(trace, known));
+  const taker = successorOf(name, change) ?? declaredOnMachine(world, change, known.machine);
+  if (taker !== undefined) {
+    // the list of masters itself is wrong, and refused as such
+    if (taker.role === "masters" && isNow && taker.name in before) return { is: "leaving" };
+    const now = taker.name === name ? "it" : `${taker.by} now belongs to ${taker.name}, which`;
+    const why = `${name} has left, and ${now} is declared below openshift-masters:${taker.role}: nothing of that is touched`;
+    // a changed identity shows that a new master has taken the old place
+    if (other !== undefined || !works || (taker.role === "masters" && !isNow)) return { is: "over", why };
+    return {
+      is: "refused",
+      why: taker.role === "masters" ? refuseRenamed(name, address, taker) : refuseMoved(name, taker),
+    };
+  }
+  if (isTraceUnknown(world, change)) return { is: "leaving" };
+  if (other !== undefined && works) {
+    const why = `${name} (${address}) ${isNow ? "was a master of the last `pulumi up`" : "has left"}, and what works there now is another: ${other.text}`;
+    if (!isNow) return { is: "over", why };
+    const remedy = replacementRemedy(name, change, other.risks);
+    return { is: "refused", why: new Refusal("master-replaced", `${why}. ${remedy}`, { about: name }) };
+  }
+  if (works) return { is: "leaving" };
+  const tenant = otherNodeThere(trace, world, address);
+  if (tenant !== undefined) {
+    const left = isInMemberLists(name, world, change)
+      ? "; files of hosts that stay still have it among the members of etcd: take it out there"
+      : "";
+    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(tenant.name)}, which is no master: that is not touched${left}`;
+    return { is: "over", why };
+  }
+  const at = footholdsOf(name, world, change);
+  // once it has left for good, a mention of its name may mean a successor
+  return isNow || at.length > 0 || isInMemberLists(name, world, change) ? { is: "named", at } : { is: "over", why: "" };
+}
+
+/** Files of hosts that stay have it among the members of etcd. */
+const isInMemberLists = (name: string, world: World, change: Change): boolean => {
+  const leaves = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
+  return change.removals.some(
+    ({ foothold, plan }) =>
+      foothold === undefined &&
+      unlessRefused(() =>
+        plan(world, withRejoining(withLeaving(change, leaves), [])).some(({ takesOut = [] }) => takesOut.length > 0),
+      ) !== false,
+  );
+};
+
+/** What is not as it was at the last `up`. */
+interface HostDifference {
+  /** The risks that accept this for a staying host; empty if none is needed. */
+  readonly risks: readonly IdentityKind[];
+  readonly text: string;
+}
+
+/**
+ * What shows that this is not the host of the last `up`. Member ids are never reused: while its member is there, the
+ * Node is its own too, unless another machine's kubelet has taken that over. A machine that merely answers at its
+ * address is then not part of the cluster, and is left alone (`foreign-machines.ts`).
+ */
+function differenceFromLastUp(
+  { members, node }: ClusterTrace,
+  { machine, member, node: created }: Identity,
+  host: MasterFacts | Unreachable | undefined,
+): HostDifference | undefined {
+  const isOwnMember = member !== undefined && members.includes(member);
+  const answering = isReachable(host) && !isOwnMember ? host.identity.machineId : "";
+  const other = differingMachine(node?.machine ?? answering, machine);
+  const ids = [
+    ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
+    ...(member !== undefined && members.length > 0 && !isOwnMember
+      ? [{ risk: "member" as const, text: `its etcd member is ${members.join(", ")}, and was ${member}` }]
+      : []),
+  ];
+  if (ids.length > 0) return { risks: ids.map(({ risk }) => risk), text: ids.map(({ text }) => text).join("; ") };
+  if (isOwnMember || created === undefined || !node?.created || String(node.created) === created) return undefined;
+  const text = `its Node was created at ${timeInWords(node.created)}, and the one before at ${timeInWords(Number(created))}`;
+  return { risks: [], text };
+}
+
+/** A member that the host did not have when its retirement began belongs to a master that was set up since. */
+const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
+  member === undefined && members.length > 0
+    ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
+    : undefined;
+
+const timeInWords = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
+
+/** The declared master that runs on this machine, under another name and address. */
+function declaredOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
+  const name = stayingMasters(change).find((master) => {
+    const facts = world.hosts[master];
+    return machine !== undefined && isReachable(facts) && facts.identity.machineId === machine;
+  });
+  return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine ?? ""}` };
+}
+
+/** Refuses a leaving host whose name or address belongs to a declared one. */
+export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
+  leavingHostNames(change).flatMap((name) => {
+    const taker = successorOf(name, change);
+    if (taker === undefined) return [];
+    return new Refusal(
+      "taken-from-declared",
+      `${name} leaves, and ${taker.by} belongs to ${taker.name}, which is declared below openshift-masters:${taker.role}: one of the two lines is wrong; correct it`,
+      { about: name },
+    );
+  });
+
+const refuseRenamed = (name: string, address: string, taker: Successor): Refusal =>
+  new Refusal(
+    "master-renamed",
+    `${taker.name} is ${name} under a new name: ${taker.by} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${taker.name}`,
+    { about: name },
+  );
+
+const refuseMoved = (name: string, taker: Successor): Refusal =>
+  new Refusal(
+    "master-moved",
+    `${name} is declared below openshift-masters:${taker.role} now${taker.name === name ? "" : `, as ${taker.name},`} and still works as a master. A line that moves does not change what a host is: put it back below ` +
+      `openshift-masters:masters. To give the host another role, delete its line, run \`pulumi up\`, set it up for that role with openshift-ansible, and declare it then` +
+      (taker.role === "loadBalancers"
+        ? ". If haproxy runs on it already, run `pulumi up` with both lines, and then delete the master's line"
+        : ""),
+    { about: name },
+  );
+
+/** A Node that is no master and has its name or address. */
+const otherNodeThere = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
+  node ??
+  (isReachable(cluster)
+    ? cluster.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address))
+    : undefined);
+
+function footholdsOf(name: string, world: World, change: Change): Foothold[] {
+  const identity = identityOf(name, change);
+  const words = new Set([name, ...identity.addresses].map(canonicalAddress));
+  const isServer = undeclaredSightings(world, change, stayingAs(change, "master")).some(
+    (sighting) =>
+      sighting.place === "server" &&
+      [sighting.name, sighting.address].some((word) => word !== undefined && words.has(word)),
+  );
+  const isGroup = unlessRefused(() => {
+    if (!isReachable(world.inventory)) return false;
+    const all = world.inventory.texts.read();
+    const names = namesInInventory(all, identity);
+    return ["masters", "etcd", "nodes"].some((group) =>
+      (all.resolved.groups.get(group)?.hosts ?? []).some((host) => names.has(host)),
+    );
+  });
+  return [...(isServer ? (["server"] as const) : []), ...(isGroup === true ? (["group"] as const) : [])];
+}

@@ -1,0 +1,114 @@
+/** May an empty machine become a master again, from that master's archive? */
+import { etcdRefusals } from "../../actions/etcd/health.ts";
+import { type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
+import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
+import { type Judgement, joinJudgements } from "../../engine/model/check-result.ts";
+import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { hasHostName } from "../../formats/addresses.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { archiveDue, losingMember, lostMemberOf } from "../../resources/master-return/new-machine/plan.ts";
+import { brokenHosts } from "../broken-hosts.ts";
+import { changedRiskOf, clusterTraceOf } from "../host-identities.ts";
+
+/** What is left where a master cannot come back. */
+export const scaleUpInstead =
+  "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)";
+
+/** An empty machine gets the cluster's keys only once a person has named it by its id. */
+function refuseUnconfirmed(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
+  const empty = `${name} (${address}) is an empty machine, without master-config.yaml and manifests`;
+  if (!/^[0-9a-f]{32}$/.test(machineId))
+    return new Refusal(
+      "machine-empty",
+      `${empty}, and has no id in /etc/machine-id: \`systemd-machine-id-setup\` there`,
+      { about: name },
+    );
+  const risk = `${changedRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
+  const text = `${empty}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/replace.md)`;
+  return new Refusal("machine-empty", text, { about: name, risks: [risk] });
+}
+
+/** Masters whose machines are empty, and not acknowledged or without an archive. Any other refusal would follow. */
+export function refuseEmptyMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
+  const staying = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
+    const facts = ifReachable<MasterFacts>(world.hosts[name]);
+    const isEmpty = facts !== undefined && isEmptyMachine(facts) && facts.nodeService?.active !== true;
+    const { members, node } = clusterTraceOf(name, world, change);
+    // without a state, only the cluster can show that this host was a master
+    const wasMaster = before === undefined ? members.length > 0 || node?.master === true : before[name] === address;
+    return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
+  });
+  const returning = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
+    const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.forReturn?.archives?.[name]];
+    if (facts === undefined || archive === undefined) return [];
+    const refusal = (code: "return-no-archive" | "return-occupied", why: string): Refusal =>
+      new Refusal(code, `${name} cannot come back on the machine at ${address}: ${why}`, { about: name });
+    if (facts.nodeService?.active === true)
+      return refusal(
+        "return-occupied",
+        `${facts.nodeService.unit} runs there; if it is no node of any cluster, \`systemctl disable --now\` it`,
+      );
+    if ("unknown" in archive)
+      return refusal("return-no-archive", `${escapeControls(archive.unknown)}; mend that, or ${scaleUpInstead}`);
+    return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmed(name, address, facts);
+  });
+  return [...staying, ...returning];
+}
+
+/** Its kubelet would register a Node of that name, after the member has joined. */
+function refuseOtherName(name: string, world: World, change: Change): Refusal[] {
+  const identity = ifReachable(world.hosts[name])?.identity;
+  if (identity === undefined || identity.hostname === "") return [];
+  if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
+  const node = escapeControls(nodeNameOf(name, change));
+  const text = `the new machine of ${name} has the host name ${escapeControls(identity.hostname)}, so it would not register as the Node ${node}. If it is the right machine, run \`hostnamectl set-hostname ${node}\` there; otherwise take its line out`;
+  return [new Refusal("return-other-name", text, { about: name })];
+}
+
+/** What the machine lacks, whether the old one is really dead, and whether its member may go. */
+export function judgeNewMachine(name: string, world: World, change: Change): Partial<Judgement> {
+  // other checks report what is wrong with the members that stay
+  const isJudged = lostMemberOf(name, world, change) !== undefined && brokenHosts(world, change).etcd.size === 0;
+  const member = { refusals: isJudged ? etcdRefusals(world, losingMember(name, change)) : [] };
+  const archive = archiveDue(name, world);
+  if (archive === undefined) return member;
+  const { packages, images, withoutDigest = [], otherPackages } = archive.lacks;
+  const lacking = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
+    const text = `the new ${name} lacks ${what}, and nothing is installed by this program; run there: ${commands.map((command) => `\`${escapeControls(command)}\``).join(", ")}${remark}`;
+    return commands.length === 0 ? [] : [new Refusal("return-not-installed", text, { about: `${name} ${what}` })];
+  };
+  const byTag =
+    withoutDigest.length === 0
+      ? ""
+      : `. No other master knows a digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may have moved: prefer a copy of another master's image`;
+  const alive = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
+  const holdsAuthority = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
+  return joinJudgements([
+    member,
+    {
+      refusals: [
+        ...refuseOtherName(name, world, change),
+        ...lacking("packages of the old one", packages === undefined ? [] : [packages]),
+        ...lacking("images that a master needs", images, byTag),
+      ],
+      passing:
+        clusterTraceOf(name, world, change).node?.ready === true
+          ? [new Refusal("return-still-alive", alive, { about: name })]
+          : [],
+      notes: [
+        `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsAuthority ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,
+        ...archive.passedOver.map((why) => `a newer archive of ${name} is passed over: ${escapeControls(why)}`),
+        ...(archive.notes ?? []).map((note) => escapeControls(note)),
+        ...(otherPackages.length === 0
+          ? []
+          : [
+              `the old ${name} had ${countedNoun(otherPackages.length, "more package")}: ${firstOfList(otherPackages, 5)}; packages.txt of its archive lists all`,
+            ]),
+      ],
+    },
+  ]);
+}

@@ -1,0 +1,61 @@
+/** A master that comes back with old keys would break the other masters too. */
+import { ifKnown } from "../../cluster/host/facts.ts";
+import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import type { MasterProfile } from "../../cluster/master/profile.ts";
+import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
+import type { Judgement } from "../../engine/model/check-result.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { archiveDue } from "../../resources/master-return/new-machine/plan.ts";
+import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
+import { scaleUpInstead } from "./new-machines.ts";
+
+export function judgeAgainstPeers(name: string, facts: MasterFacts, world: World, change: Change): Partial<Judgement> {
+  const { profiles } = world;
+  if (profiles === undefined) return {};
+  // the API of a half-retired master may never have stopped, and then its return changes nothing for the others
+  const startsApi = returningHosts(change)[name]?.wasOut === true || !facts.readiness.ready;
+  const own = ifKnown(profiles[name]);
+  const peers = mapValues(stayingAs(change, "master"), (_address, peer) => ifKnown(profiles[peer]));
+  if (own === undefined || Object.keys(peers).length === 0) {
+    const reasons = Object.entries(profiles).flatMap(([host, profile]) =>
+      "unknown" in profile ? `${host}: ${escapeControls(profile.unknown)}` : [],
+    );
+    const text = `${name} could not be compared with the other masters (${reasons.join("; ")})`;
+    if (!startsApi) return { notes: [text] };
+    // other checks report a master that lacks its configuration, and why it cannot be restored
+    if (facts.files.masterConfig === undefined && ifKnown(world.forReturn?.credentials[name]) === undefined) return {};
+    return { refusals: [new Refusal("comparison-unanswered", `${text}: fix that first`, { about: name })] };
+  }
+  const differences = compareWithPeers(name, own, peers, facts.identity.time);
+  const isArchived = archiveDue(name, world) !== undefined;
+  const refused = differences.filter(({ harmful }) => harmful && startsApi);
+  return {
+    refusals: refused.map((difference) => {
+      const fix = isArchived
+        ? `Its newest archive is older than that change: ${scaleUpInstead}`
+        : `To fix it, ${formatDifferenceFix(difference)}`;
+      const text = `${name} cannot come back: ${formatDifference(difference, "it")}. ${fix}`;
+      return new Refusal("return-unlike-peers", text, { about: `${name} ${difference.item}` });
+    }),
+    notes: differences
+      .filter((difference) => !refused.includes(difference))
+      .map((difference) => {
+        const when = isArchived && difference.files.length > 0 ? "after the run, " : "";
+        return `${formatDifference(difference)}: ${when}${formatDifferenceFix(difference)}`;
+      }),
+    left: expiredKubeletAdvice(name, own, facts.identity.time),
+  };
+}
+
+/** The Node is Ready without a serving certificate, and by default nobody approves the request for a new one. */
+function expiredKubeletAdvice(name: string, { certificates }: MasterProfile, now: number): string[] {
+  const [serving] = certificates[kubeletCertificatePaths.server] ?? [];
+  if (serving === undefined || serving.expires > now) return [];
+  return [
+    `the kubelet's serving certificate on ${name} has expired: after the run, approve its request (\`oc get csr\`), or logs, exec and metrics fail for its pods`,
+  ];
+}

@@ -1,0 +1,155 @@
+/** May a retired master come back? */
+import { refuseEndingCertificates } from "../../actions/etcd/health.ts";
+import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import { type PreflightCheck, joinJudgements, refusalsFrom } from "../../engine/model/check-result.ts";
+import { differingMachine, identityOf } from "../../engine/model/identity.ts";
+import { isNodeRestored } from "../../engine/model/joining.ts";
+import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
+import { asJoining, retiredWhen } from "../../engine/model/returns.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { differingSettings } from "../../formats/master-config-diff.ts";
+import { hasRole } from "../../formats/roles.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { archiveDue, withoutLostMember } from "../../resources/master-return/new-machine/plan.ts";
+import { ownMasterConfig } from "../../resources/master-return/plan-host.ts";
+import { planReturn } from "../../resources/master-return/plan.ts";
+import { judgeNewMachine, scaleUpInstead } from "./new-machines.ts";
+import { judgeAgainstPeers } from "./peer-differences.ts";
+
+/** It is not the machine that left. Any other refusal would follow from this one. */
+export function refuseOtherReturn(world: World, change: Change): Refusal[] {
+  return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
+    const facts = world.hosts[name];
+    const who = `${name} ${anew ? "is being put on a new machine" : `was retired ${retiredWhen(left)} and is to come back`}`;
+    if (!isReachable(facts)) {
+      const text = `${who}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
+      return new Refusal("return-unreachable", text, { about: name });
+    }
+    if (world.forReturn?.archives?.[name] !== undefined) return [];
+    const other = differingMachine(facts.identity.machineId, machine || undefined);
+    const text = `${who}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpInstead}`;
+    return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
+  });
+}
+
+export const checkReturns: PreflightCheck = (world, change) => {
+  if (!hasOperation(change, "return")) return {};
+  const [peer = ""] = stayingMasters(change).filter((name) => isReachable(world.hosts[name]));
+  const hosts = Object.keys(returningHosts(change)).flatMap((name) => {
+    const [facts, like] = [ifReachable<MasterFacts>(world.hosts[name]), ifReachable<MasterFacts>(world.hosts[peer])];
+    if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
+    const host = { name, facts, peer, like, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
+    // other checks report what is wrong with the members that stay
+    const rest = withoutLostMember(name, world, change);
+    const members =
+      host.hasEtcd && hasMember(name, rest, change) === false ? objectionsOfMembers(name, rest, change) : [];
+    const judgement = {
+      refusals: [
+        ...refuseHost(host, world, change),
+        ...members.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
+      ],
+      passing: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
+      notes: [...notesOnHost(host, world, change)],
+    };
+    return [judgement, judgeAgainstPeers(name, facts, world, change), judgeNewMachine(name, world, change)];
+  });
+  return joinJudgements([...hosts, { refusals: refusalsFrom(() => planReturn(world, change)) }]);
+};
+
+interface ComparedHost {
+  readonly name: string;
+  readonly facts: MasterFacts;
+  readonly hasEtcd: boolean;
+  /** A master that stays, and its facts. */
+  readonly peer: string;
+  readonly like: MasterFacts;
+}
+
+function* refuseHost(host: ComparedHost, world: World, change: Change): Generator<Refusal> {
+  const { name, facts, hasEtcd, peer, like } = host;
+  const refusal = (code: RefusalCode, why: string): Refusal =>
+    new Refusal(code, `${name} cannot come back: ${why}`, { about: `${name} ${why}` });
+  const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
+  const manifests = ["apiserver.yaml", "controller.yaml", ...(needsEtcd ? ["etcd.yaml"] : [])];
+  const lacking = [
+    ...manifests
+      .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
+      .map((manifest) => `${masterPaths.disabled}/${manifest}`),
+    ...(needsEtcd && facts.files.etcdConf === undefined ? [masterPaths.etcdConf] : []),
+    ...(facts.nodeService === undefined ? ["its node service"] : []),
+  ];
+  if (lacking.length > 0)
+    yield refusal(
+      "return-incomplete",
+      `it lacks ${lacking.join(", ")}; put that back from its backup, or ${scaleUpInstead}`,
+    );
+  for (const why of facts.unreadable) yield refusal("file-unreadable", why);
+  const credentials = world.forReturn?.credentials[name];
+  if (credentials !== undefined && "unknown" in credentials)
+    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpInstead}`);
+  if (returningHosts(change)[name]?.wasOut !== true) return;
+  const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
+  const authorities = [
+    ["/etc/origin/master/ca.crt", like.trust.openshift, facts.trust.openshift],
+    ["/etc/etcd/ca.crt", hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
+  ] as const;
+  for (const [path, theirs, own] of authorities)
+    // the first hash is the file's, the others are of its certificates
+    if (!theirs.slice(theirs.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
+      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpInstead}`);
+  for (const { message } of refuseEndingCertificates(name, facts, hasEtcd, true))
+    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUpInstead}`);
+  for (const [image, other] of differingImages(facts, like))
+    yield refusal(
+      "return-outdated",
+      archiveDue(name, world) === undefined
+        ? `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUpInstead}`
+        : `its archive has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; ${scaleUpInstead}`,
+    );
+}
+
+/** The machine serves something else by now; a static pod that a killed run has just switched off ends by itself. */
+function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
+  const ports = { "apiserver.yaml": facts.apiPort, "controller.yaml": 8444, ...(hasEtcd && { "etcd.yaml": 2379 }) };
+  return Object.entries(ports)
+    .filter(
+      ([manifest, port]) =>
+        !facts.pods.includes(manifest) && facts.listeners.some((listener) => listener.port === port),
+    )
+    .map(([manifest, port]) => {
+      const text = `${name} cannot come back: something else listens there on port ${port}, which ${manifest} needs; end that, or take its line out`;
+      return new Refusal("return-occupied", text, { about: `${name} ${port}` });
+    });
+}
+
+/** Its images of which the other master has only another version, as after an upgrade. */
+function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
+  const theirs = imagesOf(like.manifests);
+  return imagesOf(facts.manifests).flatMap((image) => {
+    const other = theirs.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));
+    return other === undefined || theirs.includes(image) ? [] : [[image, other]];
+  });
+}
+
+function* notesOnHost({ name, peer, like }: ComparedHost, world: World, change: Change): Generator<string> {
+  const { wasOut, marks } = returningHosts(change)[name] ?? {};
+  if (wasOut !== true) return;
+  const hosts = asJoining(change);
+  const differing = differingSettings(
+    { text: ownMasterConfig(name, world)?.text ?? "", host: identityOf(name, hosts) },
+    { text: like.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },
+  );
+  if (differing.length > 0)
+    yield `master-config.yaml of ${name} differs from that of ${peer} in ${escapeControls(differing.join(", "))}: if that was changed meanwhile, change it there first`;
+  if (marks === undefined) yield `the labels of ${name} are not remembered: its Node gets those of its kubelet alone`;
+  for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
+    if (kind === "command")
+      yield `${balancer} gets ${name} before its API runs: its own health check must keep it out until then (docs/return.md)`;
+}

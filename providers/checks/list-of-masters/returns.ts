@@ -1,0 +1,189 @@
+/**
+ * Which masters come back by this change.
+ * - a line brings a master back only if this state retired it, at that address, and it has not become a plain node
+ * - a declared master whose machine is empty comes back only if that machine's id is acknowledged
+ * - one that was reinstalled by openshift-ansible, or that its retirement has left whole, is adopted instead
+ * - a return goes on until its end is recorded; once the Node is restored, nothing more is done on the host itself
+ */
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { hasEtcdManifest, isEmptyMachine, isManifestDisabled } from "../../cluster/master/facts.ts";
+import { type Situation, settleOperation } from "../../engine/ledger/decision.ts";
+import {
+  type Identity,
+  type Removal,
+  type ReturnOperation,
+  isReturn,
+  isUnfinished,
+  masterRoles,
+  mustStartNothing,
+} from "../../engine/ledger/ledger.ts";
+import { withReturning } from "../../engine/model/change-edits.ts";
+import { staysAs } from "../../engine/model/change-hosts.ts";
+import { differingMachine } from "../../engine/model/identity.ts";
+import { hasMember } from "../../engine/model/members.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { planInventoryReturn } from "../../resources/ansible-inventory/plan-return.ts";
+import { isOutOfPool } from "../../resources/load-balancer-pool/plan.ts";
+import { clusterTraceOf, confirmedMachine, isTraceUnknown } from "../host-identities.ts";
+import { lacksCompletion } from "./adoptions.ts";
+import { hasLeftCluster } from "./changed-list.ts";
+
+type Returns = Readonly<Record<string, ReturnOperation>>;
+
+/** The returns that have work on the host itself. */
+export const decideReturns = (situation: Situation): Returns =>
+  mapValues(situation.change.settings.masters, ({ address }, name) => {
+    const { lines, operations: { master: last } = {} } = situation.ledger.hosts[name] ?? {};
+    if (last?.direction === "out") return last.address === address ? reverse(name, last, situation) : undefined;
+    if (!situation.isFirstRun && lines?.master !== address) return undefined;
+    const goesOn = isReturn(last) && isUnfinished(last) && !mustStartNothing(last) && !isLate(name, last, situation);
+    if (!goesOn) return replaceLostMachine(name, address, situation);
+    const resumed = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), situation) } as const;
+    return isEmpty(name, situation) ? onEmptyMachine(name, resumed, situation) : resumed;
+  });
+
+/** The unfinished returns that have at most the lists and pools left to do. */
+export const decideLateReturns = (situation: Situation, early: Returns): Returns =>
+  mapValues(situation.change.settings.masters, (_line, name): ReturnOperation | undefined => {
+    const last = situation.ledger.hosts[name]?.operations?.master;
+    if (name in early || !isReturn(last) || !isUnfinished(last)) return undefined;
+    const isServing = ifReachable(situation.world.hosts[name])?.readiness.ready === true;
+    if (!mustStartNothing(last)) return { ...last, state: isServing ? "open" : "waiting" };
+    const lacks = isMissingFromLists(name, situation);
+    const isRestored = isLate(name, last, situation) && isServing && !isDisabledInPools(name, situation);
+    if (isRestored && lacks) return { ...last, state: "open" };
+    if (!lacks && (isRestored || last.followUp === true || isInService(name, situation)))
+      return settleOperation(last, situation);
+    return { ...last, state: "waiting" };
+  });
+
+/** The last step on the host is done: what happens to the host or its Node after that is the administrator's doing. */
+const isLate = (name: string, { left }: ReturnOperation, { world, change }: Situation): boolean =>
+  clusterTraceOf(name, world, change).node?.returned === left;
+
+function isEmpty(name: string, { world }: Situation): boolean {
+  const facts = ifReachable(world.hosts[name]);
+  return facts !== undefined && isEmptyMachine(facts);
+}
+
+/** A retired or half-retired master whose line is back. */
+function reverse(name: string, retirement: Removal, situation: Situation): ReturnOperation | undefined {
+  const { ledger, world, change } = situation;
+  const { identity = {} } = ledger.hosts[name] ?? {};
+  const hadMember = retirement.hadMember === true || identity.member !== undefined;
+  const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, situation);
+  if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
+  const { address, left = "0", marks, egress } = retirement;
+  const operation = {
+    ...newReturn(name, address, hadMember, situation),
+    left,
+    wasOut,
+    ...(marks && { marks }),
+    ...(egress && { egress }),
+  };
+  const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
+  if (hasLostMember || isEmpty(name, situation)) return onEmptyMachine(name, operation, situation);
+  if (wasOut) return operation;
+  const isWhole = isInService(name, situation) && !isMissingFromLists(name, situation);
+  return isWhole || isReinstalled(name, identity, situation) ? undefined : operation;
+}
+
+function newReturn(name: string, address: string, hadMember: boolean, situation: Situation): ReturnOperation {
+  const { identity, operations } = situation.ledger.hosts[name] ?? {};
+  return {
+    id: situation.newId("master", name),
+    address,
+    roles: rolesOf(name, hadMember || operations?.etcd !== undefined, situation),
+    state: "open",
+    direction: "in",
+    source: "disk",
+    left: "0",
+    wasOut: true,
+    machine: identity?.machine ?? "",
+  };
+}
+
+/** A master that was never retired; undefined unless its machine is empty and acknowledged. */
+function replaceLostMachine(name: string, address: string, situation: Situation): ReturnOperation | undefined {
+  const { ledger, world, change, isFirstRun } = situation;
+  if (!isEmpty(name, situation) || confirmedMachine(name, world, change) === undefined) return undefined;
+  const { node, members } = clusterTraceOf(name, world, change);
+  // without a state, only the cluster can show that this host was a master
+  if (isFirstRun && members.length === 0 && node?.master !== true) return undefined;
+  const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
+  const earlier = isReturn(last) ? last : undefined;
+  const hadMember = identity?.member !== undefined || earlier?.roles.includes("etcd") === true;
+  const left = String(
+    Math.max(Number(earlier?.left ?? 0), Number(/^\d{1,11}$/.exec(node?.returned ?? "")?.[0] ?? 0)) + 1,
+  );
+  const operation = {
+    ...newReturn(name, address, hadMember, situation),
+    left,
+    ...(node?.marks && { marks: node.marks }),
+  };
+  return onEmptyMachine(name, operation, situation);
+}
+
+/** It is the new machine's only once that one's id is acknowledged. Any member in its place has lost its data. */
+function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: Situation): ReturnOperation {
+  const [lostMember] = clusterTraceOf(name, world, change).members;
+  const machine = confirmedMachine(name, world, change) ?? operation.machine;
+  return { ...operation, source: "archive", wasOut: true, machine, ...(lostMember !== undefined && { lostMember }) };
+}
+
+function rolesOf(name: string, hadMember: boolean, { world, change }: Situation): ReturnOperation["roles"] {
+  const facts = ifReachable(world.hosts[name]);
+  const couldHave = hadMember || (facts !== undefined && hasEtcdManifest(facts));
+  const needsMember =
+    hasMember(name, world, change) === true || (couldHave && !mastersWithoutEtcd(change.settings).includes(name));
+  return masterRoles.filter((role) => role !== "etcd" || needsMember);
+}
+
+/** The cluster has it, but not as the member, Node and machine that were to leave. */
+function isReinstalled(name: string, was: Identity, { world, change }: Situation): boolean {
+  if (isTraceUnknown(world, change)) return false;
+  const { members, node } = clusterTraceOf(name, world, change);
+  if (members.length > 0) return !members.includes(was.member ?? "");
+  const isOtherNode = was.node !== undefined && String(node?.created) !== was.node;
+  return isOtherNode || differingMachine(node?.machine ?? "", was.machine) !== undefined;
+}
+
+/** A master without a member was retired while it was dead, and its kubelet has made a new Node. No playbook ran. */
+function hasRegisteredAgain(name: string, was: Identity, situation: Situation): boolean {
+  const { world, change } = situation;
+  const facts = ifReachable(world.hosts[name]);
+  if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
+  const isDisabled = (manifest: string): boolean => isManifestDisabled(facts, manifest);
+  return isReinstalled(name, was, situation) && ["apiserver.yaml", "controller.yaml"].some(isDisabled);
+}
+
+/** Everything that a retirement stops on the host is running, and the host gets pods and traffic. */
+function isInService(name: string, situation: Situation): boolean {
+  const { world, change } = situation;
+  const facts = ifReachable(world.hosts[name]);
+  return (
+    facts?.readiness.ready === true &&
+    ["apiserver.yaml", "controller.yaml"].every((manifest) => facts.pods.includes(manifest)) &&
+    (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true) &&
+    facts.nodeService?.active === true &&
+    clusterTraceOf(name, world, change).node?.unschedulable === false &&
+    !isDisabledInPools(name, situation)
+  );
+}
+
+export const isDisabledInPools = (name: string, { world, change }: Situation): boolean =>
+  Object.keys(haproxiesIn(change.settings)).some(
+    (balancer) => unlessRefused(() => isOutOfPool(world, change, balancer, name)) === true,
+  );
+
+/** A pool, the inventory or a list on another host lacks the master. Doubt counts as yes. */
+export function isMissingFromLists(name: string, { world, change }: Situation): boolean {
+  const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
+  return (
+    lacksCompletion(name, world, change, isListEdit) ||
+    unlessRefused(() => planInventoryReturn(world, withReturning(change, {})))?.length !== 0
+  );
+}

@@ -1,0 +1,124 @@
+/** Masters that the cluster names and nobody declares. */
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
+import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../engine/model/change-hosts.ts";
+import type { Judgement, PreflightCheck } from "../../engine/model/check-result.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { type UndeclaredHost, sightingsInWords } from "./undeclared/hosts.ts";
+import {
+  type UndeclaredVerdict,
+  firstAddressOf,
+  isAtWork,
+  isNamedMaster,
+  judgeUndeclared,
+  undeclaredHosts,
+} from "./undeclared/verdicts.ts";
+
+/**
+ * At adoption each undeclared master is refused, noted, or retired. Later it gets a note: an outdated state cannot
+ * finish what another one began. So does a retired master that is named again. An undeclared member of etcd is
+ * refused then, here or by `checkMembers`.
+ */
+export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
+  if (before !== undefined) return judgeUnknownToState(world, change, before);
+  const all = judgeUndeclared(world, change);
+  const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
+  const late = all
+    .filter((verdict) => verdict.says === "leaves" && !isPlanned(verdict))
+    .map(
+      ({ undeclared, text }) =>
+        new Refusal(
+          "retirement-unplanned",
+          `${text}; that was not so a moment ago, and it is not in this plan: run this again`,
+          { about: undeclared.name },
+        ),
+    );
+  return {
+    refusals: [...all.flatMap(({ refusal }) => refusal ?? []), ...late],
+    notes: all
+      .filter((verdict) => verdict.says === "told" || (verdict.says === "leaves" && isPlanned(verdict)))
+      .map(({ text }) => text),
+  };
+};
+
+/** Ids of the members that this check refuses, so that no other check does. */
+export const membersReported = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
+  const reported =
+    before === undefined
+      ? judgeUndeclared(world, change)
+          .filter(({ says }) => says === "refused")
+          .map(({ undeclared }) => undeclared)
+      : unknownMasters(world, change, before).filter((undeclared) => retiredNameOf(undeclared, change) !== undefined);
+  return new Set(reported.flatMap(memberIdsOf));
+};
+
+const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
+  sightings.filter(({ place }) => place === "member").map(({ detail }) => detail);
+
+/** Ids of the undeclared members that are removed once the `host-gone` that this check offers is acknowledged. */
+export const membersOfferedAsGone = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
+  (before === undefined ? judgeUndeclared(world, change) : [])
+    .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
+    .flatMap(({ undeclared }) => memberIdsOf(undeclared));
+
+/** Masters that the cluster names and neither configuration nor state has; for a retired one, a member is enough. */
+const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>
+  undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master"), ...returningMasters(change) }).filter(
+    (undeclared) =>
+      isNamedMaster(undeclared) || (retiredNameOf(undeclared, change) !== undefined && isAtWork(undeclared)),
+  );
+
+const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
+
+/** The name under which it left; where only its address is seen, by that. */
+const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): string | undefined =>
+  name === ""
+    ? Object.entries(retiredMasters(change)).find(([, address]) => addresses.includes(canonicalAddress(address)))?.[0]
+    : Object.entries(retiredMasters(change)).find(([retiredName]) => retiredName === name)?.[0];
+
+/** @param before the masters of the last `up` */
+function judgeUnknownToState(
+  world: World,
+  change: Change,
+  before: HostAddresses,
+): Required<Pick<Judgement, "refusals" | "notes">> {
+  const refusals: Refusal[] = [];
+  const notes: string[] = [];
+  for (const undeclared of unknownMasters(world, change, before)) {
+    const name = retiredNameOf(undeclared, change);
+    if (name === undefined) {
+      if (isAtWork(undeclared)) notes.push(neverKnownNote(undeclared));
+    } else if (isEtcdMember(undeclared))
+      refusals.push(
+        new Refusal("master-again", namedAgainText(undeclared, name, change), {
+          about: [undeclared.name, ...undeclared.addresses].join(" "),
+        }),
+      );
+    else notes.push(namedAgainText(undeclared, name, change));
+  }
+  return { refusals, notes };
+}
+
+const neverKnownNote = (undeclared: UndeclaredHost): string =>
+  `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${sightingsInWords(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
+  "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
+
+/** The message for a retired master that is named again, with the remedy for the places that name it. */
+function namedAgainText(undeclared: UndeclaredHost, name: string, change: Change): string {
+  const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
+  const host = `${name} (${address})`;
+  if (isEtcdMember(undeclared)) {
+    const places = sightingsInWords(undeclared.sightings.filter(({ place }) => place === "member" || place === "node"));
+    return `${host} left, and is a master of the cluster again, in ${places}: declare it, as \`${name}: { address: ${address} }\` below openshift-masters:masters`;
+  }
+  if (!isAtWork(undeclared))
+    return `${host} left, and is named again in ${sightingsInWords(undeclared.sightings)}; nothing is done about that: take it out there, or, if it is a master again, declare it`;
+  return (
+    `${host} left, and is in ${sightingsInWords(undeclared.sightings)} again; nothing is done about that. If it was set up anew as a master, declare it. If the old machine was switched on, its API acts on what it ` +
+    `was configured for: there move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, wait until their ports are closed, and \`systemctl disable --now\` ` +
+    `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/retired-host.md#may-i-switch-it-on)`
+  );
+}

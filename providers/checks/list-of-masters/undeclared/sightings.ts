@@ -1,0 +1,153 @@
+/** Finds every place in the cluster that names an undeclared host, by name or by address. */
+import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
+import { apiLines, identityAtBalancer } from "../../../cluster/haproxy/server-state.ts";
+import { type HostAddresses, isReachable } from "../../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../../cluster/master/facts.ts";
+import { stayingMasters } from "../../../engine/model/change-hosts.ts";
+import { hostsOfStayingMembers, identityOf } from "../../../engine/model/identity.ts";
+import { stayingEtcd } from "../../../engine/model/members.ts";
+import type { Change, World } from "../../../engine/model/world.ts";
+import { canonicalAddress, isIpLiteral } from "../../../formats/addresses.ts";
+import { hostAndPort, initialCluster } from "../../../formats/etcd/conf.ts";
+import { serverEntries } from "../../../formats/haproxy/edit.ts";
+import { addressPart } from "../../../formats/haproxy/servers.ts";
+import type { Inventories } from "../../../formats/inventory/files.ts";
+import { pythonString } from "../../../formats/inventory/model/host-names.ts";
+import { variableOf } from "../../../formats/inventory/model/resolve.ts";
+import { clientUrls } from "../../../formats/master-config.ts";
+import { unlessRefused } from "../../../formats/text/refusal.ts";
+
+/**
+ * `member`: of etcd. `node`: a Node that is labelled as a master. `server`: a line beside those of declared masters'
+ * APIs. `endpoint`: of the kubernetes service. `masters`, `etcd`: groups of the inventory; `new`: its groups of hosts
+ * that are being added. `client-url`, `initial-cluster`: text in the files of the masters that stay.
+ */
+export type SightingPlace =
+  "member" | "node" | "server" | "endpoint" | "masters" | "etcd" | "new" | "client-url" | "initial-cluster";
+
+export interface Sighting {
+  readonly place: SightingPlace;
+  /** Which load balancer, master or group. */
+  readonly at: string;
+  /** As it is called there, in lower case; undefined where only an address is. */
+  readonly name: string | undefined;
+  /** An IP address, in one spelling; undefined where only a name is. */
+  readonly address: string | undefined;
+  /** For messages: a member's id, a server line's number. */
+  readonly detail: string;
+}
+
+/** `host` may be a name or an address. */
+const sightingAt = (
+  place: SightingPlace,
+  at: string,
+  words: { name?: string; host?: string; detail?: string },
+): Sighting => {
+  const { name = "", host = "", detail = "" } = words;
+  const isIp = isIpLiteral(host);
+  const called = name !== "" ? name : isIp ? "" : host;
+  return {
+    place,
+    at,
+    name: called === "" ? undefined : canonicalAddress(called),
+    address: isIp ? canonicalAddress(host) : undefined,
+    detail,
+  };
+};
+
+/** Every sighting of a host that is none of `known`, by whichever of name and address there is. */
+export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
+  const all = { ...known, ...hostsOfStayingMembers(change) };
+  const knownWords = new Set(
+    Object.entries(all).flatMap(([name, address]) =>
+      [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),
+    ),
+  );
+  const isKnown = ({ name, address }: Sighting) =>
+    [name, address].some((word) => word !== undefined && knownWords.has(word));
+  return [
+    ...etcdSightings(world, change),
+    ...clusterSightings(world),
+    ...Object.entries(world.balancers).flatMap(([name, facts]) =>
+      isReachable<BalancerFacts>(facts) ? sightingsOrNone(() => balancerSightings(name, facts, change)) : [],
+    ),
+    ...sightingsOrNone(() => inventorySightings(world)),
+    ...stayingMasters(change).flatMap((host) => {
+      const facts = world.hosts[host];
+      return isReachable(facts) ? fileSightings(host, facts) : [];
+    }),
+  ].filter((sighting) => (sighting.name !== undefined || sighting.address !== undefined) && !isKnown(sighting));
+}
+
+/** What is not understood is refused elsewhere. */
+const sightingsOrNone = (ask: () => Sighting[]): Sighting[] => unlessRefused(ask) ?? [];
+
+function etcdSightings(world: World, change: Change): Sighting[] {
+  return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {
+    const hosts = peerURLs.map((url) => hostAndPort(url)?.host ?? "");
+    return sightingAt("member", "etcd", { name, host: hosts.find(isIpLiteral) ?? hosts[0] ?? "", detail: id });
+  });
+}
+
+function clusterSightings({ cluster }: World): Sighting[] {
+  if (!isReachable(cluster)) return [];
+  return [
+    ...cluster.nodes
+      .filter(({ master }) => master === true)
+      .map(({ name, address = "" }) => sightingAt("node", "the cluster", { name, host: address })),
+    ...cluster.endpoints.addresses.map((host) => sightingAt("endpoint", "the kubernetes service", { host })),
+  ];
+}
+
+/** Servers of the API in the very sections in which the declared masters' are. */
+function balancerSightings(name: string, facts: BalancerFacts, change: Change): Sighting[] {
+  const api = stayingMasters(change).flatMap((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)));
+  const ports = new Map(api.map(({ section, port }) => [section, port]));
+  return serverEntries(facts.config)
+    .filter(({ section, port }) => ports.has(section) && ports.get(section) === port)
+    .map(({ address, disabled, server, line }) => {
+      const written = addressPart(address);
+      const resolved = facts.aliases[written.toLowerCase()] ?? [];
+      const host = resolved.length === 1 ? (resolved[0] ?? "") : written;
+      const detail = `${server}, line ${line}${disabled ? ", disabled" : ""}`;
+      return sightingAt("server", name, isIpLiteral(written) ? { host, detail } : { name: written, host, detail });
+    });
+}
+
+const sightedGroups = { masters: "masters", etcd: "etcd", new_masters: "new", new_etcd: "new" } as const;
+
+function inventorySightings({ inventory }: World): Sighting[] {
+  if (!isReachable(inventory)) return [];
+  const all = inventory.texts.read();
+  return Object.entries(sightedGroups).flatMap(([group, place]) =>
+    (all.resolved.groups.get(group)?.hosts ?? []).map((name) => {
+      const host = inventoryAddressOf(all, name);
+      return isIpLiteral(name) ? sightingAt(place, group, { host: name }) : sightingAt(place, group, { name, host });
+    }),
+  );
+}
+
+/** `openshift_ip` is the cluster's own; `ansible_host` may be a name, which tells nothing here. */
+function inventoryAddressOf({ resolved }: Inventories, name: string): string {
+  const host = resolved.hosts.get(name);
+  const values = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>
+    pythonString((host && variableOf(host, key))?.text ?? ""),
+  );
+  return values.find(isIpLiteral) ?? "";
+}
+
+function fileSightings(host: string, { files }: MasterFacts): Sighting[] {
+  const { masterConfig, etcdConf } = files;
+  return [
+    ...sightingsOrNone(() =>
+      (masterConfig === undefined ? [] : clientUrls(masterConfig.text)).map((url) =>
+        sightingAt("client-url", host, { host: hostAndPort(url)?.host ?? "" }),
+      ),
+    ),
+    ...sightingsOrNone(() =>
+      (etcdConf === undefined ? [] : initialCluster(etcdConf.text)).map(({ name, url }) =>
+        sightingAt("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
+      ),
+    ),
+  ];
+}

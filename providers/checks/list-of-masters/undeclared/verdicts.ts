@@ -1,0 +1,260 @@
+/**
+ * What adoption does with a master that the cluster names and nobody declares.
+ * - it works, or may work: refused, since a master that was forgotten in the configuration is never retired
+ * - its retirement has begun: it leaves by this first change, and the ordinary planners finish it
+ * - it cannot be reached: the administrator decides, by `host-gone:<name>`
+ * - it is being added, or cannot be identified: refused, or left alone if nothing of it runs
+ */
+import { type HostAddresses, isReachable } from "../../../cluster/host/facts.ts";
+import { masterPaths } from "../../../cluster/paths.ts";
+import { returningMasters, stayingAs } from "../../../engine/model/change-hosts.ts";
+import { balancerWarning } from "../../../engine/model/declared-hosts.ts";
+import { stayingEtcd } from "../../../engine/model/members.ts";
+import type { Change, World } from "../../../engine/model/world.ts";
+import { canonicalAddress } from "../../../formats/addresses.ts";
+import { isAddress, isHostName } from "../../../formats/settings.ts";
+import { escapeControls } from "../../../formats/text/quote.ts";
+import type { RefusalCode } from "../../../formats/text/refusal-codes.ts";
+import { Refusal } from "../../../formats/text/refusal.ts";
+import { missingMasters } from "../../../resources/ansible-inventory/plan-return.ts";
+import {
+  copiesOfTakenOut,
+  hasLostMember,
+  isApiDisabled,
+  isRetirementBegun,
+  nodeOf,
+  poolsWithout,
+} from "./begun-retirement.ts";
+import { type UndeclaredHost, contradictions, hostsBehindSightings, sightingsInWords } from "./hosts.ts";
+import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
+
+export interface UndeclaredVerdict {
+  readonly undeclared: UndeclaredHost;
+  /** `leaves`: with this change. `refused`: and why. `told`: nothing of it runs, and it stays as it is. */
+  readonly says: "leaves" | "refused" | "told";
+  readonly text: string;
+  /** Where it says `refused`. */
+  readonly refusal?: Refusal;
+}
+
+/** @param known hosts that are accounted for, the declared ones among them */
+export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
+  hostsBehindSightings(undeclaredSightings(world, change, known));
+
+const declaredMasters = (change: Change): HostAddresses => ({
+  ...stayingAs(change, "master"),
+  ...returningMasters(change),
+});
+
+const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
+  all.some(({ place }) => places.includes(place));
+
+/** Named as a master of the cluster, in whatever state; a member of etcd alone is none. */
+export const isNamedMaster = (undeclared: UndeclaredHost): boolean =>
+  isSeenIn(undeclared, "node", "server", "endpoint", "masters");
+/** Something of it is at work, as far as the cluster knows. */
+export const isAtWork = (undeclared: UndeclaredHost): boolean => isSeenIn(undeclared, "member", "node", "endpoint");
+
+/** The APIs ask it for etcd, it was set up as a member, and etcd has none of it. */
+export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
+  isSeenIn(undeclared, "client-url") &&
+  isSeenIn(undeclared, "etcd", "initial-cluster") &&
+  !isSeenIn(undeclared, "member", "new");
+
+export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
+
+/** The undeclared masters that can be looked at: those with a name and one address. */
+export const undeclaredToVisit = (world: World, change: Change): HostAddresses =>
+  Object.fromEntries(
+    undeclaredHosts(world, change, declaredMasters(change))
+      .filter(
+        (undeclared) =>
+          isNamedMaster(undeclared) && !isSeenIn(undeclared, "new") && whyUnclear(undeclared, change) === undefined,
+      )
+      .map((undeclared) => [undeclared.name, firstAddressOf(undeclared)]),
+  );
+
+/** Hosts that leave by the change that adopts the cluster. */
+export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
+  Object.fromEntries(
+    judgeUndeclared(world, change)
+      .filter(({ says }) => says === "leaves")
+      .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
+  );
+
+/** Judges undeclared masters and mere mentions; an undeclared member alone is refused by the check of members. */
+export const judgeUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
+  undeclaredHosts(world, change, declaredMasters(change)).flatMap(
+    (undeclared) => judgeUndeclaredHost(undeclared, world, change) ?? [],
+  );
+
+function judgeUndeclaredHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
+  const alive = isAtWork(undeclared);
+  const verdict = (says: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, says, text });
+  const refused = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
+    if (!alive) return verdict("told", `${text}; it stays as it is`);
+    const refusal = new Refusal(code, text, { about: undeclaredInWords(undeclared), risks });
+    return { undeclared, says: "refused", text, refusal };
+  };
+  if (isSeenIn(undeclared, "new") && (alive || isNamedMaster(undeclared)))
+    return refused(
+      "scale-up-unfinished",
+      `${undeclaredInWords(undeclared)} is not declared and is being added, as ${placeInWords(undeclared, "new")} says, so its retirement is not begun (seen in ${allPlacesInWords(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
+    );
+  if (!isNamedMaster(undeclared))
+    return alive || isSeenIn(undeclared, "new") ? undefined : verdict("told", onlyTextNote(undeclared));
+  if (isOtherHostsServer(undeclared, change)) return undefined;
+  const unlisted = mastersBehindAlias(undeclared, world, change);
+  if (unlisted.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
+    return verdict(
+      "told",
+      `${undeclaredInWords(undeclared)} in ${allPlacesInWords(undeclared)} has no address there, and may be ${unlisted.join(" or ")}: give it an ansible_host, or declare the master by that name`,
+    );
+  const unclear = whyUnclear(undeclared, change);
+  if (unclear !== undefined)
+    return refused(
+      "undeclared-unclear",
+      `${undeclaredInWords(undeclared)} is not declared, and which host it is cannot be told: ${unclear} (seen in ${allPlacesInWords(undeclared)}): correct what is wrong there, or declare it`,
+    );
+  const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
+  if (!isReachable(host)) {
+    const why = host?.unreachable ?? "it was not looked at";
+    // its kubelet speaks to the cluster, so the machine is not gone
+    if (nodeOf(undeclared, world)?.ready === true)
+      return refused(
+        "undeclared-working",
+        `${undeclaredInWords(undeclared)} is not declared, cannot be reached (${why}), and works: its Node is Ready. ${howToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
+          `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
+      );
+    const risk = `host-gone:${undeclared.name}`;
+    if (change.settings.acknowledge.includes(risk))
+      return verdict(
+        "leaves",
+        halfRetiredText(undeclared, world, change, `cannot be reached (${why}), as acknowledged`),
+      );
+    return refused(
+      "undeclared-unreachable",
+      `${undeclaredInWords(undeclared)} is not declared, is named in ${allPlacesInWords(undeclared)}, and cannot be reached (${why}), so whether it works cannot be told: ${howToDeclare(undeclared)}; ` +
+        `or, if it is dead or was being retired, acknowledge \`${risk}\`: then \`pulumi up\` takes out what is left of it`,
+      [risk],
+    );
+  }
+  if (isWorldComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
+    return verdict("leaves", halfRetiredText(undeclared, world, change, "is half retired"));
+  if (!alive)
+    return verdict(
+      "told",
+      `${onlyTextNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
+    );
+  const signs = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
+  // declared, it would be refused as no member of etcd
+  const advice =
+    stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
+      ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
+      : howToDeclare(undeclared);
+  return refused(
+    "master-undeclared",
+    `${undeclaredInWords(undeclared)} is not declared and is a master: in ${allPlacesInWords(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
+      `${advice}. A master is never retired only because nobody declared it`,
+  );
+}
+
+/** The declared masters that a bare name of the inventory may stand for: those that are not found there. */
+function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
+  const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
+  return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
+}
+
+/** A host can only be called missing from places that could be read. */
+const isWorldComplete = (world: World, change: Change): boolean =>
+  isReachable(world.cluster) &&
+  world.cluster.unknown.length === 0 &&
+  isReachable(world.inventory) &&
+  stayingEtcd(world, change) !== undefined;
+
+const undeclaredInWords = ({ name, addresses }: UndeclaredHost): string => {
+  const shown = escapeControls(name);
+  return name === "" ? addresses.join(" or ") : addresses.length === 0 ? shown : `${shown} (${addresses.join(", ")})`;
+};
+const allPlacesInWords = ({ sightings: all }: UndeclaredHost): string => sightingsInWords(all);
+const placeInWords = ({ sightings: all }: UndeclaredHost, place: SightingPlace): string =>
+  sightingsInWords(all.filter((sighting) => sighting.place === place));
+
+const howToDeclare = (undeclared: UndeclaredHost): string =>
+  `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
+
+const onlyTextNote = (undeclared: UndeclaredHost): string =>
+  `${undeclaredInWords(undeclared)} is not declared and is named in ${allPlacesInWords(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isNamedMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
+
+/** Pools may lead to a host that is declared as something else. */
+const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>
+  !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && declaredOtherwise(undeclared, change) !== undefined;
+
+/** A load balancer, node or bastion that is declared with its name or address. */
+function declaredOtherwise({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
+  const others = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
+  const words = new Set([name, ...addresses].map(canonicalAddress));
+  const bastion = settings.ssh.bastion?.host;
+  if (bastion !== undefined && words.has(canonicalAddress(bastion))) return bastion;
+  return others.find(
+    ([other, entry]) => words.has(other) || ("address" in entry && words.has(canonicalAddress(String(entry.address)))),
+  )?.[0];
+}
+
+/** The cluster still has it as a master, and only a haproxy is declared with its name and address. */
+function runsDeclaredBalancer(undeclared: UndeclaredHost, { settings }: Change): boolean {
+  const entry = settings.loadBalancers[undeclared.name];
+  if (entry?.kind !== "haproxy" || undeclared.name in settings.nodes || !isAtWork(undeclared)) return false;
+  return canonicalAddress(entry.address) === canonicalAddress(firstAddressOf(undeclared));
+}
+
+function whyUnclear(undeclared: UndeclaredHost, change: Change): string | undefined {
+  const other = declaredOtherwise(undeclared, change);
+  if (other !== undefined && !runsDeclaredBalancer(undeclared, change))
+    return `${other} is declared, as no master, with its name or address`;
+  const reasons = contradictions(undeclared).map((reason) => escapeControls(reason));
+  if (reasons.length > 0) return reasons.join("; ");
+  if (undeclared.name === "") return "nothing names it";
+  if (!isHostName(undeclared.name) || !isAddress(firstAddressOf(undeclared)))
+    return "that is no host name as of RFC 1123, or no address";
+  return isNoMachineAddress(firstAddressOf(undeclared))
+    ? `${firstAddressOf(undeclared)} is no address of another machine`
+    : undefined;
+}
+
+/** Loopback, unspecified, link-local and multicast addresses identify no machine. */
+const isNoMachineAddress = (address: string): boolean =>
+  /^(?:0|127|169\.254|22[4-9]|23\d|2[45]\d)\.|^0:0:0:0:0:(?:0|ffff):|^::ffff:|^fe[89ab][0-9a-f]:|^ff[0-9a-f]{2}:|^localhost(?:\.|$)/.test(
+    canonicalAddress(address),
+  );
+
+/** How the host is out of service in ways that an administrator's maintenance may explain. */
+function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, off: boolean): string[] {
+  const pools = poolsWithout(undeclared, world, change);
+  return [
+    ...(isSeenIn(undeclared, "member") ? [] : ["etcd does not have it"]),
+    ...(nodeOf(undeclared, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
+    ...(pools.length === 0 ? [] : [`the pool of ${pools.join(", ")} does not have it`]),
+    ...(off ? ["its API's manifest is in disabled/"] : []),
+  ];
+}
+
+function halfRetiredText(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
+  const proofs = copiesOfTakenOut(undeclared, world, change);
+  const pools = poolsWithout(undeclared, world, change).map((name) =>
+    proofs[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${proofs[name]} still has its line)`,
+  );
+  const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
+  const gone = [
+    ...(isSeenIn(undeclared, "member") ? [] : ["etcd"]),
+    ...(isSeenIn(undeclared, "node") ? [] : ["the Nodes"]),
+    ...pools,
+    ...(isSeenIn(undeclared, "endpoint") ? [] : ["the kubernetes service"]),
+    ...(isReachable(host) && isApiDisabled(host) ? ["its own static pods (apiserver.yaml is in disabled/)"] : []),
+    ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
+  ];
+  return (
+    `${undeclaredInWords(undeclared)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${allPlacesInWords(undeclared)}. ` +
+    "It leaves by this change, which does what is left"
+  );
+}

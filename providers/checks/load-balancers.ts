@@ -1,0 +1,268 @@
+/** Each load balancer must work now, and keep a server that takes traffic during the whole change. */
+import { withAdoptedServers } from "../actions/pools/adopted-servers.ts";
+import { dispensableSections } from "../actions/pools/emptied-pools.ts";
+import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
+import {
+  apiLines,
+  apiThroughBalancer,
+  backendOf,
+  identityAtBalancer,
+  isMaintained,
+  isRowOf,
+  servedAlone,
+} from "../cluster/haproxy/server-state.ts";
+import { ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../engine/model/check-result.ts";
+import { withLeavingNodes } from "../engine/model/nodes.ts";
+import { isAtRest } from "../engine/model/planner.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import type { HostIdentity } from "../formats/addresses.ts";
+import { groupBy } from "../formats/collections.ts";
+import { type Bind, bindInWords, bindsFor, isBoundAt } from "../formats/haproxy/binds.ts";
+import type { FileEntry } from "../formats/haproxy/edit.ts";
+import { loneServerRisk } from "../formats/haproxy/refusals.ts";
+import { escapeControls } from "../formats/text/quote.ts";
+import type { RefusalCode } from "../formats/text/refusal-codes.ts";
+import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
+import { brokenHosts } from "./broken-hosts.ts";
+import { judgeSharedBalancer } from "./shared-balancers.ts";
+
+export const checkLoadBalancers: PreflightCheck = (world, change) => {
+  const { api } = brokenHosts(world, change);
+  const judgements = Object.entries(world.balancers).map(([name, facts]) => {
+    if (isReachable(facts)) return judgeLoadBalancer(name, facts, change, api);
+    const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
+    return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
+  });
+  const shared = Object.keys(world.balancers).map((name) => judgeSharedBalancer(name, world, change));
+  return joinJudgements([...judgements, ...shared, { notes: commandPoolNotes(change) }]);
+};
+
+/** A load balancer's command must get the real port of the APIs: a wrong one would take all masters out. */
+export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
+  const ports = new Set(stayingMasters(change).flatMap((name) => ifReachable(hosts[name])?.apiPort ?? []));
+  const refusals = Object.entries(change.settings.loadBalancers).flatMap(([name, entry]) => {
+    const [port] = ports;
+    if (entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)) return [];
+    return new Refusal(
+      "api-port-wrong",
+      `${name}: its command gets servers with port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
+      { about: name },
+    );
+  });
+  return { refusals };
+};
+
+/** MasterConfig takes a restarting master out of every haproxy, but cannot do so with other load balancers. */
+const commandPoolNotes = (change: Change): string[] =>
+  isAtRest(change) || hasOperation(change, "return")
+    ? []
+    : Object.entries(change.settings.loadBalancers)
+        .filter(([, entry]) => entry.kind === "command")
+        .map(
+          ([name]) =>
+            `${name}: its own health check must notice when a staying master's API restarts (openshift-masters cannot take a server out of it for that time)`,
+        );
+
+/** @param broken masters whose API is not ready: that a pool has them DOWN follows from that */
+function judgeLoadBalancer(
+  name: string,
+  facts: BalancerFacts,
+  change: Change,
+  broken: ReadonlySet<string> = new Set(),
+): Judgement {
+  const settings = change.settings.loadBalancers[name];
+  if (settings?.kind !== "haproxy") return { refusals: [], passing: [], notes: [] };
+  const { config, service } = settings;
+  const refusal = (code: RefusalCode, why: string): Judgement => ({
+    refusals: [new Refusal(code, `${name}: ${why}`, { about: name })],
+    passing: [],
+    notes: [],
+  });
+  if (!facts.active) return refusal("balancer-stopped", "the service is not running; start it first");
+  if (!/(?:^|\/)haproxy$/.test(facts.program))
+    return refusal(
+      "not-haproxy",
+      `the unit ${service} runs ${escapeControls(facts.program)}, not haproxy itself: name the right unit, or declare it as \`kind: command\``,
+    );
+  if (facts.config.files.length === 0)
+    return refusal(
+      "haproxy-unread",
+      `${config} cannot be read (${facts.filesSeen}): correct the path in openshift-masters:loadBalancers`,
+    );
+  const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
+  const linesOf = (hosts: readonly HostIdentity[]) =>
+    hosts.flatMap((host) => unlessRefused(() => apiLines(facts.config, host)) ?? []);
+  const entries = linesOf(identities);
+  const working = linesOf(identities.filter((host) => !broken.has(host.name)));
+  const down = (facts.stats ?? []).filter(
+    (row) => /^DOWN/.test(row.status) && working.some((entry) => isRowOf(row, entry)),
+  );
+  const api = apiThroughBalancer(settings, facts);
+  const refusals: Refusal[] = [];
+  if (!facts.valid) {
+    const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.validSeen}; repair it first`;
+    refusals.push(new Refusal("haproxy-invalid", text, { about: name }));
+  }
+  const passing = down.map(
+    (row) =>
+      new Refusal(
+        "server-down",
+        `${name}: the server ${row.backend}/${row.server} of a master that stays is ${row.status}; repair it first`,
+        { about: `${name} ${row.backend}/${row.server}` },
+      ),
+  );
+  const binds = (unlessRefused(() => bindsFor(facts.config, identities)) ?? []).filter(
+    ({ port }) => port !== undefined,
+  );
+  if (!facts.listening || (!facts.through.ready && broken.size !== identities.length))
+    passing.push(new Refusal("api-not-through", silenceInWords(name, facts, binds, api), { about: name }));
+  const notes = [
+    ...standbyNotes(name, facts),
+    ...maintainedServerNotes(name, facts, entries),
+    ...reloadNotes(name, facts),
+  ];
+  return { refusals, passing, notes };
+}
+
+/** Names what haproxy binds, unless that is plainly the place that was asked. */
+function silenceInWords(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
+  const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
+  const isElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
+  const bound = isElsewhere || facts.api !== undefined ? `; it binds ${binds.map(bindInWords).join(", ")}` : "";
+  const silence = `${name}: the API does not answer through it at ${api} (${answer}${bound})`;
+  if (facts.standbyFor !== undefined)
+    return `${silence}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
+  const nameIt = `name where it does in openshift-masters:loadBalancers.${name}.api`;
+  return isElsewhere && facts.listening
+    ? `${silence}: ${nameIt}, or repair it if it answers nowhere`
+    : `${silence}: repair it first, or ${nameIt}`;
+}
+
+function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): string[] {
+  if (standbyFor === undefined) return [];
+  const proof =
+    stats === undefined
+      ? "without a stats socket that answers, it is only proved to run and listen"
+      : "it is proved by its statistics";
+  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${proof}`];
+}
+
+/** A reload forgets what haproxy was told at run time; what the files disable stays out. */
+const maintainedServerNotes = (name: string, { stats = [] }: BalancerFacts, entries: readonly FileEntry[]): string[] =>
+  entries
+    .filter((entry) => !entry.disabled && isMaintained(stats, entry))
+    .map(
+      (entry) =>
+        `${name}: ${entry.server} of ${entry.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${entry.file} if it is to stay out`,
+    );
+
+/** Warns where a reload cannot be proved by statistics, or may drop connections. */
+function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
+  // measured with 2.6; that older workers do it without `expose-fd listeners` could not be shown
+  const says = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
+  const works = facts.workers || says(/^\s*master-worker\b/m);
+  const byWorkers = works && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
+  const handsOver = byWorkers || says(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
+  if (facts.stats === undefined && facts.standbyFor === undefined)
+    yield `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`;
+  if (/^1\.[0-7]\b/.test(facts.version))
+    yield `${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`;
+  else if (!handsOver)
+    yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${works ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
+}
+
+/** Pools that one staying master serves alone, once the others are out: a restart of its API silences them. */
+interface LoneServer {
+  readonly balancer: string;
+  readonly name: string;
+  readonly section: string;
+  readonly risk: string;
+}
+
+function loneServersIn(world: World, change: Change): LoneServer[] {
+  // the only master cannot leave its pools at all; the check of the quorum notes that
+  if (
+    isAtRest(change) ||
+    hasOperation(change, "return") ||
+    stayingMasters(change).length === 1 ||
+    change.settings.restart === "later"
+  )
+    return [];
+  return Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
+    if (!isReachable(facts)) return [];
+    const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
+    return stayingMasters(change).flatMap((name) => {
+      const node = identityAtBalancer(facts, name, change);
+      const sections = unlessRefused(() => servedAlone(facts.config, node, leaving)) ?? [];
+      return sections.map((section) => ({ balancer, name, section, risk: loneServerRisk(backendOf(section)) }));
+    });
+  });
+}
+
+/** A pool that has only leaving hosts, and that `lone-server` may give up. */
+interface DispensablePool {
+  readonly balancer: string;
+  readonly section: string;
+  readonly risk: string;
+}
+
+export const dispensablePools = (world: World, change: Change): DispensablePool[] =>
+  Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
+    const settings = change.settings.loadBalancers[balancer];
+    if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
+    const sections = unlessRefused(() => dispensableSections(facts.config, facts, settings, withLeavingNodes(change)));
+    return (sections ?? []).map((section) => ({
+      balancer,
+      section,
+      risk: loneServerRisk(backendOf(section)),
+    }));
+  });
+
+/** The change with all lone servers accepted, so that other checks find what else stands against it. */
+export const acceptingLoneServers = (world: World, change: Change): Change => ({
+  ...change,
+  settings: {
+    ...change.settings,
+    acknowledge: [
+      ...change.settings.acknowledge,
+      ...[...loneServersIn(world, change), ...dispensablePools(world, change)].map(({ risk }) => risk),
+    ],
+  },
+});
+
+/** Judged before anything changes: found at the restart, it would stop every run after the etcd member is gone. */
+export const checkLoneServers: PreflightCheck = (world, change) => {
+  const servers = loneServersIn(world, change);
+  const isAccepted = ({ risk }: { readonly risk: string }) => change.settings.acknowledge.includes(risk);
+  return {
+    refusals: servers
+      .filter((server) => !isAccepted(server))
+      .map(
+        ({ balancer, name, section, risk }) =>
+          new Refusal(
+            "server-line-needed",
+            `${balancer}: ${name} would be the only master that serves ${section}, which answers nobody while its API restarts: add the line of another master there, or acknowledge \`${risk}\``,
+            { about: `${balancer} ${name} ${section}`, risks: [risk] },
+          ),
+      ),
+    notes: servers
+      .filter(isAccepted)
+      .map(({ balancer, name, section }) => `${balancer}: ${section} answers nobody while the API of ${name} restarts`),
+  };
+};
+
+/** Reports all pools at once: a plan stops at the first, and its `acknowledge` line would lack the others. */
+export function judgeDispensablePools(pools: readonly DispensablePool[], change: Change): Judgement {
+  return joinJudgements(
+    [...groupBy(pools, ({ section }) => section)].map(([section, some]) => {
+      const [{ risk }] = some;
+      const place = `${some.map(({ balancer }) => balancer).join(", ")}: ${escapeControls(section)}`;
+      if (change.settings.acknowledge.includes(risk))
+        return { notes: [`${place} is left without a server, as acknowledged`] };
+      const text = `${place} has only hosts that leave, and would have no server that takes traffic: add another server there first, or acknowledge \`${risk}\` if nobody needs it any more`;
+      return { refusals: [new Refusal("pool-emptied", text, { about: section, risks: [risk] })] };
+    }),
+  );
+}

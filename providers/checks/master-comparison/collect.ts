@@ -1,0 +1,91 @@
+/** Collects the profiles by which masters are compared. */
+import { readArchivedContents } from "../../backup/collect-compared-files.ts";
+import { type HostAddresses, type Unknown, ifKnown, isReachable } from "../../cluster/host/facts.ts";
+import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
+import { allConfiguredFiles, findConfiguredFiles } from "../../cluster/master/configured-files.ts";
+import { imagesOf } from "../../cluster/master/pod-mounts.ts";
+import {
+  type MasterProfile,
+  type ProfileFacts,
+  type ProfileQuery,
+  parseProfile,
+  profileProbe,
+} from "../../cluster/master/profile.ts";
+import type { LookAccess } from "../../engine/lifecycle/fact-access.ts";
+import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
+import { returningMasters, stayingAs } from "../../engine/model/change-hosts.ts";
+import { isNodeRestored } from "../../engine/model/joining.ts";
+import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
+import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import { withoutQuotedOutput } from "../../formats/text/quote.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { type RemoteHost, askOrUnknown } from "../../remote/host/host.ts";
+import { ownMasterConfig } from "../../resources/master-return/plan-host.ts";
+
+/** Never throws. */
+export async function probeProfile(
+  { settings }: ProbeContext,
+  host: RemoteHost,
+  query: ProfileQuery,
+): Promise<ProfileFacts | Unknown> {
+  const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
+  const facts = await askOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
+  // the last lines of an answer that broke off may hold hashes
+  if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
+  if (query.restored === undefined) return facts;
+  return readArchivedContents(query, query.restored, settings).then(
+    ({ certificates, hashes }) => ({
+      ...facts,
+      certificates: { ...facts.certificates, ...certificates },
+      hashes: { ...facts.hashes, ...hashes },
+    }),
+    (error: unknown) => ({ unknown: messageOf(error) }),
+  );
+}
+
+/** The static pods' images, and the pod and node images of the same release. */
+const comparedImages = (manifests: readonly string[]): string[] => [
+  ...new Set(
+    imagesOf(manifests).flatMap((image) => [
+      image,
+      ...["pod", "node"].map((component) => image.replace(/-control-plane(?=:[^/]*$)/, `-${component}`)),
+    ]),
+  ),
+];
+
+/** A master whose files are still to be restored gets the profile that it has afterwards. Never throws. */
+export function collectProfiles(
+  session: LookAccess,
+  world: World,
+  masters: HostAddresses,
+): Promise<Record<string, MasterProfile | Unknown>> {
+  return awaitValues(masters, async (address, name) => {
+    const host = world.hosts[name];
+    if (!isReachable(host)) return { unknown: "it cannot be reached" };
+    const config = ownMasterConfig(name, world);
+    if (config === undefined) return { unknown: "it has no master-config.yaml" };
+    const files = findConfiguredFiles(config.text);
+    const { certificates, secrets } = allConfiguredFiles(files);
+    const restored = ifKnown(world.forReturn?.archives?.[name]) ?? ifKnown(world.forReturn?.credentials[name]);
+    const facts = await session.driver.probes.profile(session, session.host(name, address), {
+      certificates: [...certificates, kubeletCertificatePaths.server],
+      secrets,
+      images: comparedImages(host.manifests),
+      ...(restored && { restored }),
+    });
+    return "unknown" in facts ? facts : { ...facts, files };
+  });
+}
+
+/** `world.profiles`, while a master is to return. */
+export async function collectReturnProfiles(
+  session: LookAccess,
+  world: World,
+  change: Change,
+  collect: CollectFacts,
+): Promise<Partial<World>> {
+  const returning = filterKeys(returningMasters(change), (name) => !isNodeRestored(name, world, change));
+  if (Object.keys(returning).length === 0) return {};
+  const restored = { ...world, ...(await collect("forReturn")) };
+  return { profiles: await collectProfiles(session, restored, { ...stayingAs(change, "master"), ...returning }) };
+}

@@ -1,0 +1,166 @@
+/** Compares masters with each other. What most of them have counts as current. */
+import { type FileItemName, type ItemName, comparedItems } from "../../cluster/master/compared-items.ts";
+import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
+import type { MasterProfile } from "../../cluster/master/profile.ts";
+import { groupBy, mapValues } from "../../formats/collections.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+
+type Profiles = Readonly<Record<string, MasterProfile>>;
+
+/** It has no hash of a file, so it may be shown. */
+export interface MasterDifference {
+  readonly item: ItemName;
+  readonly masters: readonly string[];
+  /** The masters that they differ from. */
+  readonly peers: readonly string[];
+  /** The files that differ, or the two versions. */
+  readonly details: readonly string[];
+  /** The peers' files of this item, which belong together; empty for images and packages. */
+  readonly files: readonly string[];
+  /** It breaks the cluster. */
+  readonly harmful: boolean;
+}
+
+/** A file, a certificate of a bundle, or a version. Entries are compared by their values alone. */
+interface Entry {
+  readonly label: string;
+  readonly value: string;
+  readonly expires?: number;
+}
+
+interface Aspect {
+  readonly item: ItemName;
+  /** Undefined leaves a master out of this comparison. */
+  readonly entriesOf: (profile: MasterProfile) => Entry[] | undefined;
+}
+
+function fileEntries(item: FileItemName, profile: MasterProfile): Entry[] {
+  const { certificates, secrets } = profile.files.items[item];
+  return [
+    ...certificates.flatMap((label) =>
+      (profile.certificates[label] ?? []).map(({ fingerprint, expires }) => ({ label, value: fingerprint, expires })),
+    ),
+    ...secrets.flatMap((label) => (profile.hashes[label] === undefined ? [] : { label, value: profile.hashes[label] })),
+    ...(item === "front-proxy-ca" ? foreignProxyClient(profile) : []),
+  ];
+}
+
+/** Copying only the CA leaves the API with a client certificate from the old one. */
+function foreignProxyClient({ files, certificates }: MasterProfile): Entry[] {
+  const issuers = files.items["front-proxy-ca"].certificates.flatMap((path) => certificates[path] ?? []);
+  return files.proxyClient.certificates.flatMap((label) => {
+    const [client] = certificates[label] ?? [];
+    const isIssued = client !== undefined && issuers.some(({ subject }) => subject === client.issuer);
+    return isIssued ? [] : { label, value: "not issued by the CA" };
+  });
+}
+
+function imageEntries(repository: string, { images }: MasterProfile): Entry[] | undefined {
+  const own = Object.entries(images).filter(([image]) => repositoryOfImage(image) === repository);
+  return own.length === 0 ? undefined : own.map(([image, id]) => ({ label: `${image} ${id.slice(0, 12)}`, value: id }));
+}
+
+const isFileItem = (item: string): item is FileItemName => item !== "image" && item !== "node-package";
+
+function aspectsOf(profiles: readonly MasterProfile[]): Aspect[] {
+  const repositories = new Set(profiles.flatMap(({ images }) => Object.keys(images).map(repositoryOfImage)));
+  return [
+    ...Object.keys(comparedItems)
+      .filter(isFileItem)
+      .map((item): Aspect => ({ item, entriesOf: (profile) => fileEntries(item, profile) })),
+    ...[...repositories].map((name): Aspect => ({
+      item: "image",
+      entriesOf: (profile) => imageEntries(name, profile),
+    })),
+    {
+      item: "node-package",
+      entriesOf: ({ nodePackage: value }) => (value === "" ? undefined : [{ label: value, value }]),
+    },
+  ];
+}
+
+/** Masters that are equal in one aspect. */
+interface Group {
+  readonly key: string;
+  readonly masters: readonly string[];
+  readonly entries: readonly Entry[];
+  readonly profile: MasterProfile;
+}
+
+/** The largest group comes first. */
+function groupsOf({ entriesOf }: Aspect, profiles: Profiles): Group[] {
+  const members = mapValues(profiles, (profile, name) => {
+    const entries = entriesOf(profile);
+    return entries && { name, profile, entries, key: [...new Set(entries.map(({ value }) => value))].sort().join() };
+  });
+  return [...groupBy(Object.values(members), ({ key }) => key).values()]
+    .map((same) => ({ ...same[0], masters: same.map(({ name }) => name) }))
+    .toSorted((a, b) => b.masters.length - a.masters.length);
+}
+
+function entriesOnlyIn(group: Group, other: Group): Entry[] {
+  const values = new Set(other.entries.map(({ value }) => value));
+  return group.entries.filter(({ value }) => !values.has(value));
+}
+
+function differenceBetween({ item }: Aspect, own: Group, peers: Group, now: number): MasterDifference {
+  const [lacking, extra] = [entriesOnlyIn(peers, own), entriesOnlyIn(own, peers)];
+  const labels = (entries: readonly Entry[]): string[] => [
+    ...new Set(entries.map(({ label }) => escapeControls(label))),
+  ];
+  const common = { item, masters: own.masters, peers: peers.masters };
+  if (!isFileItem(item)) {
+    const details = [`${labels(own.entries).join(", ")} instead of ${labels(peers.entries).join(", ")}`];
+    return { ...common, details, files: [], harmful: false };
+  }
+  const { items, proxyClient } = peers.profile.files;
+  const files = [items[item], ...(item === "front-proxy-ca" ? [proxyClient] : [])];
+  return {
+    ...common,
+    details: labels([...lacking, ...extra]),
+    files: files
+      .flatMap(({ certificates, secrets }) => [...certificates, ...secrets])
+      .map((path) => escapeControls(path)),
+    harmful: item === "ca-bundle" ? lacking.some(({ expires = 0 }) => expires > now) : "harm" in comparedItems[item],
+  };
+}
+
+/** Drift among running masters. @param now seconds since the epoch */
+export const findDifferences = (profiles: Profiles, now: number): MasterDifference[] =>
+  aspectsOf(Object.values(profiles)).flatMap((aspect) => {
+    const [largest, ...others] = groupsOf(aspect, profiles);
+    return largest === undefined ? [] : others.map((group) => differenceBetween(aspect, group, largest, now));
+  });
+
+/** If the peers are split evenly, the master may be like either side. @param now seconds since the epoch */
+export const compareWithPeers = (
+  name: string,
+  profile: MasterProfile,
+  peers: Profiles,
+  now: number,
+): MasterDifference[] =>
+  aspectsOf([profile]).flatMap((aspect) => {
+    const [own] = groupsOf(aspect, { [name]: profile });
+    const groups = groupsOf(aspect, peers);
+    const [largest] = groups;
+    if (own === undefined || largest === undefined) return [];
+    const isCurrent = groups.some(({ key, masters }) => key === own.key && masters.length === largest.masters.length);
+    return isCurrent ? [] : differenceBetween(aspect, own, largest, now);
+  });
+
+/** `master-2 differs from master-0, master-1 in the session secrets (…), which can mean that …`. */
+export function formatDifference(difference: MasterDifference, subject = difference.masters.join(", ")): string {
+  const { item, masters, peers, details, harmful } = difference;
+  const described = comparedItems[item];
+  const harm = harmful && "harm" in described ? `, which can mean that ${described.harm}` : "";
+  const verb = masters.length === 1 ? "differs" : "differ";
+  return `${subject} ${verb} from ${peers.join(", ")} in ${described.title} (${firstOfList(details, 3)})${harm}`;
+}
+
+/** How to make the masters equal to their peers. */
+export function formatDifferenceFix({ item, peers: [peer = ""], files }: MasterDifference): string {
+  if (item === "image") return `pull the image that ${peer} has, by its digest`;
+  if (item === "node-package") return `install the version that ${peer} has`;
+  if (files.length === 0) return `remove that setting from master-config.yaml, as on ${peer}`;
+  return `copy ${files.join(", ")} from ${peer}, and check that master-config.yaml refers to the same files`;
+}

@@ -1,0 +1,124 @@
+/** May these nodes leave? What holds for masters too is judged in `drain.ts` and `room.ts`. */
+import { isRouterPod } from "../../actions/drain/capacity.ts";
+import { isEvictable } from "../../actions/drain/dry-run.ts";
+import { identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { ifKnown, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
+import {
+  type Judgement,
+  type PreflightCheck,
+  joinJudgements,
+  trueUnlessRefused,
+} from "../../engine/model/check-result.ts";
+import { hostsOfStayingMembers, nodeNameOf } from "../../engine/model/identity.ts";
+import { leavingNodeNames } from "../../engine/model/nodes.ts";
+import { type Change, type World, isAcceptedGone, isBeyondDraining } from "../../engine/model/world.ts";
+import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { serversBesideNodes } from "../../resources/load-balancer-pool/plan.ts";
+import { dispensablePools, judgeDispensablePools } from "../load-balancers.ts";
+import { nodesCalledLike, ownNodeName } from "./known-nodes.ts";
+
+/** Each must answer, and be able to end its pods; a member of etcd there is told. */
+export const checkLeavingNodes: PreflightCheck = (world, change) => {
+  const cluster = ifReachable(world.cluster);
+  if (cluster === undefined || cluster.unknown.length > 0) return {};
+  const judgements = leavingNodeNames(change).map((name): Partial<Judgement> => {
+    const node = cluster.nodes.find((candidate) => candidate.name === name);
+    if (node === undefined) return judgeWithoutNode(name, world);
+    const facts = world.hosts[name];
+    if (!isReachable(facts)) return judgeSilentNode(name, facts?.unreachable ?? "it was not looked at", world, change);
+    const moves = (cluster.pods[name] ?? []).some(isEvictable);
+    return joinJudgements([
+      moves && !node.ready ? refuseNotReady(name, facts) : {},
+      judgeMemberThere(name, facts, change),
+    ]);
+  });
+  const keeps = change.settings.credentials === "destroy" && judgements.length > 0;
+  const kept = "no credential is destroyed on a node, since no archive holds them: the report has the commands";
+  return joinJudgements([...judgements, { notes: keeps ? [kept] : [] }]);
+};
+
+/** Its Node was deleted, or has neither the name nor the address of its line. */
+function judgeWithoutNode(name: string, world: World): Partial<Judgement> {
+  const identity = ifReachable(world.hosts[name])?.identity;
+  const [node] = identity ? nodesCalledLike(identity, world) : [];
+  if (node === undefined)
+    return {
+      notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
+    };
+  const text = `${name} leaves, and the host there is the Node ${escapeControls(ownNodeName(node))}, by what it calls itself: declare it by that name, run \`pulumi up\`, and delete that line then`;
+  return { refusals: [new Refusal("node-name-unlearnt", text, { about: name })] };
+}
+
+function judgeSilentNode(name: string, why: string, world: World, change: Change): Partial<Judgement> {
+  const risk = `host-gone:${name}`;
+  if (isAcceptedGone(name, world, change))
+    return {
+      notes: [
+        `${name} is gone (${escapeControls(why)}), as acknowledged: ${isBeyondDraining(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
+      ],
+    };
+  const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`${risk}\`; then nothing is switched off there, and it is drained only while its Node is Ready`;
+  return { refusals: [new Refusal("leaving-unreachable", text, { about: name, risks: [risk] })] };
+}
+
+function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<Judgement> {
+  const mend = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
+  const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${mend}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
+  return { passing: [new Refusal("node-service-stopped", text, { about: name })] };
+}
+
+function judgeMemberThere(name: string, facts: MasterFacts, change: Change): Partial<Judgement> {
+  const isMember = name in hostsOfStayingMembers(change);
+  if (isMember && facts.pods.includes("etcd.yaml")) {
+    const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
+    return { refusals: [new Refusal("node-runs-etcd", text, { about: name })] };
+  }
+  if (isMember)
+    return {
+      left: [`${name} keeps its member of etcd, so keep the machine running; its line in etcd.hosts retires that`],
+    };
+  return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
+}
+
+/**
+ * A pool in which a leaving node serves must keep a server that is UP. One that has only leaving hosts, nodes or
+ * masters, can be given up with `lone-server`.
+ */
+export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
+  const dispensable = dispensablePools(world, change);
+  const passing = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+    const pools = isReachable(facts) ? (unlessRefused(() => serversBesideNodes(facts, change)) ?? []) : [];
+    return pools
+      .filter(({ others }) => others.length === 0)
+      .filter(({ section }) => !dispensable.some((pool) => pool.balancer === balancer && pool.section === section))
+      .map(({ section }) => {
+        const text = `${balancer}: only hosts that leave are UP in ${escapeControls(section)}: first run a router on a host that stays, with a server line there`;
+        return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
+      });
+  });
+  return { ...judgeDispensablePools(dispensable, change), passing };
+};
+
+/** Clients may reach a router by DNS, or through a load balancer whose pools are not ours to edit. */
+export const checkRoutersElsewhere: PreflightCheck = ({ room, balancers }, change) => {
+  const routers = (ifKnown(room)?.pods ?? []).filter(isRouterPod);
+  const isInPool = (name: string): boolean =>
+    Object.values(balancers).some(
+      (facts) =>
+        isReachable(facts) &&
+        trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0),
+    );
+  const hosts = leavingNodeNames(change).filter(
+    (name) => routers.some(({ node }) => node === nodeNameOf(name, change)) && !isInPool(name),
+  );
+  if (hosts.length === 0) return {};
+  return {
+    left: [
+      `no declared haproxy has the router on ${hostsInBrief(hosts, change)}: take it out of DNS or your load balancer before this is run`,
+    ],
+  };
+};

@@ -1,0 +1,67 @@
+/** Who the declared nodes are: remembered at every `up`, since a deleted line tells nothing any more. */
+import type { ClusterNode } from "../../cluster/api/facts.ts";
+import { type IdentityFacts, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import type { NodeBinding } from "../../engine/ledger/ledger.ts";
+import { stayingHosts } from "../../engine/model/change-hosts.ts";
+import { ownLogInOf } from "../../engine/model/logins.ts";
+import type { NodeBindings } from "../../engine/model/nodes.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { canonicalAddress, hasHostName } from "../../formats/addresses.ts";
+import { groupBy, mapValues } from "../../formats/collections.ts";
+import { isAddress } from "../../formats/settings.ts";
+
+/** The cluster's Nodes by their own names, and by every name and address that they have. */
+export interface NodeIndex {
+  readonly byName: ReadonlyMap<string, ClusterNode>;
+  readonly at: (address: string) => readonly ClusterNode[];
+}
+
+export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
+
+const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
+  [...new Set([address, ...addresses])].filter((word) => word !== "");
+
+/** Undefined where the cluster could not be asked. */
+export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
+  if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
+  const words = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));
+  const byAddress = groupBy(words, ({ word }) => canonicalAddress(word));
+  return {
+    byName: new Map(cluster.nodes.map((node) => [ownNodeName(node), node])),
+    at: (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
+  };
+}
+
+/** What a state keeps of a Node. */
+export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
+  node: ownNodeName(node),
+  created: node.created ?? 0,
+  others: addressesOfNode(node).filter((word) => isAddress(word) && index.at(word).length === 1),
+  ...(/^[0-9a-f]{1,64}$/.test(node.machine ?? "") && { machine: node.machine }),
+});
+
+/**
+ * A line's Node has its name, or else its short name or its address. A line that is bound keeps its binding when its
+ * Node is gone: a Node with another name at that address is somebody else. No node is visited for this.
+ */
+export function declaredNodesNow(world: World, change: Change, before: NodeBindings): NodeBindings {
+  const index = nodeIndexOf(world);
+  return mapValues(change.settings.nodes, ({ address }, name): NodeBinding => {
+    const logIn = ownLogInOf(change.settings, name);
+    const line = { address, ...(logIn && { logIn }) };
+    if (index === undefined) return { ...before[name], ...line };
+    const fitting = new Set(
+      [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
+    );
+    const free = [...fitting].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
+    const bound: NodeBinding = before[name]?.address === address ? { ...before[name] } : { address };
+    delete bound.logIn;
+    const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);
+    const node = index.byName.get(name) ?? found;
+    return node === undefined ? { ...bound, ...line } : { ...line, ...nodeIdentity(node, index) };
+  });
+}
+
+/** The Nodes that have a name by which this host calls itself. */
+export const nodesCalledLike = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
+  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));

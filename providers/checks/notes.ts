@@ -1,0 +1,103 @@
+/** Checks that refuse nothing: notes on hosts that are gone, the controllers' lease and postponed restarts. */
+import { authorityDetails, custodyOf } from "../actions/ca-holders.ts";
+import { describeRemainingLeader, leaseHolders } from "../cluster/api/leases.ts";
+import type { AuthorityName } from "../cluster/archive/archived-ca.ts";
+import { isReachable } from "../cluster/host/facts.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits } from "../cluster/paths.ts";
+import {
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  removedMembers,
+  retiredMasters,
+  retiringHosts,
+} from "../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../engine/model/check-result.ts";
+import { type Change, type World, isAcceptedGone } from "../engine/model/world.ts";
+import { hostsInBrief } from "../engine/pages/outline.ts";
+import { escapeControls } from "../formats/text/quote.ts";
+import { unlessRefused } from "../formats/text/refusal.ts";
+import { mastersAwaitingRestart, mastersRestartedAfterReturn } from "../resources/master-config/plan.ts";
+
+/** For each host that is gone, one line: what is skipped on it, and what to do when the machine comes back. */
+export const checkGoneHosts: PreflightCheck = (world, change) => ({
+  notes: retiringHosts(change)
+    .filter((name) => isAcceptedGone(name, world, change))
+    .map((name) => {
+      const facts = world.hosts[name];
+      const why = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
+      if (!leavesAs(name, change, "master"))
+        return `${name} is gone (${why}), as acknowledged, so this is skipped: the backup of its /etc/etcd, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
+      const skipped = [
+        "its backup",
+        "its drain",
+        skippedHandOver(world, change, name),
+        "moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/",
+        ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
+        "stopping and disabling its node service",
+      ];
+      return `${name} is gone (${why}), as acknowledged, so this is skipped: ${skipped.join(", ")}. ${whenItReturns}`;
+    }),
+});
+
+const whenItReturns =
+  "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers " +
+  "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
+  `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
+
+function skippedHandOver(world: World, change: Change, name: string): string {
+  const taken = (["openshift", "etcd"] as const satisfies readonly AuthorityName[]).flatMap((authority) => {
+    const { handOvers } = custodyOf(world, change, authority);
+    const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
+    return archives
+      .slice(0, 1)
+      .map((copy) => ({ what: authorityDetails[authority].what, from: `${copy.archive} of ${copy.takenAt}` }));
+  });
+  if (taken.length === 0) return "handing over what it holds of the certificate authorities";
+  return `handing over the certificate authorities it holds (${taken.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
+}
+
+/** Who holds the controllers' lease; when that one leaves, another must hold it before the next step. */
+export const checkControllersLease: PreflightCheck = (world, change) => {
+  if (leavingMasters(change).length === 0) return {};
+  const { cluster } = world;
+  const leases = isReachable(cluster) ? cluster.controllers : {};
+  const held = leaseHolders(leases);
+  if (held.length === 0) {
+    const why = isReachable(cluster) ? "no object of the cluster names a holder" : escapeControls(cluster.unreachable);
+    return {
+      notes: [
+        `who holds the controllers' lease cannot be told (${why}): once the controllers of a leaving master are off, another must be seen to hold it all the same, or nothing more is done`,
+      ],
+    };
+  }
+  const goes = leavingMasters(change).find((name) => describeRemainingLeader(leases, name) !== undefined);
+  const note =
+    goes === undefined
+      ? `the controllers' lease is held by ${held.join(" and ")}, which ${held.length === 1 ? "stays" : "stay"}`
+      : isReachable(world.hosts[goes])
+        ? `the controllers' lease is held by ${goes}, which leaves: once its controllers are off, another master must hold it before the next step`
+        : `the controllers' lease is held by ${goes}, which leaves and cannot be asked: another takes it when it has run out`;
+  return { notes: [note], routine: [note] };
+};
+
+/** With `restart: later` the APIs keep the old list of etcd's members: harmless while no etcd answers there. */
+export const checkWaitingRestarts: PreflightCheck = (world, change) => {
+  const later = mastersRestartedAfterReturn(world, change);
+  if (later.length > 0)
+    return {
+      left: [
+        `run \`pulumi up\` again afterwards: it restarts the API of ${hostsInBrief(later, change)}, whose configuration was edited by an interrupted run`,
+      ],
+    };
+  const hosts = unlessRefused(() => mastersAwaitingRestart(world, change)) ?? [];
+  if (hosts.length === 0) return {};
+  const gone = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });
+  if (gone.length === 0) return {};
+  const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
+  return {
+    left: [
+      `start no etcd on ${hostsInBrief(gone, change)}: ${apis} would ask it until restarted, which openshift-masters:restart: now does`,
+    ],
+  };
+};

@@ -1,0 +1,81 @@
+/** Every edit of a file is tried beforehand, on masters and on nodes. */
+import { ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { etcdConfReader } from "../cluster/master/facts.ts";
+import { masterPaths } from "../cluster/paths.ts";
+import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
+import { type PreflightCheck, refusalsFrom } from "../engine/model/check-result.ts";
+import { identityOf } from "../engine/model/identity.ts";
+import { clusterPlans } from "../engine/model/planner.ts";
+import { countedNoun } from "../engine/pages/layout.ts";
+import { hostsInBrief } from "../engine/pages/outline.ts";
+import { canonicalAddress } from "../formats/addresses.ts";
+import { groupBy } from "../formats/collections.ts";
+import { unmarkedNotes } from "../formats/shell-assignments.ts";
+import { escapeControls, firstOfList } from "../formats/text/quote.ts";
+import { unlessRefused } from "../formats/text/refusal.ts";
+import { planFlannel } from "../resources/flannel-network/plan.ts";
+import { acceptingLoneServers } from "./load-balancers.ts";
+
+export const checkNodes: PreflightCheck = (world) => ({
+  notes: Object.entries(world.nodes).flatMap(([name, facts]) =>
+    isReachable(facts)
+      ? []
+      : [
+          `the node ${name} cannot be reached (${facts.unreachable}): its flannel endpoints stay as they are until the next \`pulumi up\``,
+        ],
+  ),
+});
+
+/** Flannel is edited on declared hosts only. */
+export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
+  const steps = unlessRefused(() => planFlannel(world, change)) ?? [];
+  const gone = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
+  if (gone.length === 0 || !isReachable(world.cluster)) return {};
+  const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
+  const known = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
+  const others = world.cluster.nodes
+    .filter(
+      ({ name, address = "", addresses = [] }) =>
+        ![name, address, ...addresses].some((word) => known.has(canonicalAddress(word))),
+    )
+    .map(({ name }) => escapeControls(name));
+  if (others.length === 0) return {};
+  const nodes = `${countedNoun(others.length, "Node")} that nobody declares (${firstOfList(others, 3)})`;
+  return {
+    left: [
+      `flannel keeps the endpoint of ${hostsInBrief(gone, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
+    ],
+  };
+};
+
+/**
+ * Notes in etcd.conf that lack their `#`, where a shell reads it. Their text is not shown, since it may hold a secret.
+ */
+export const checkUnmarkedNotes: PreflightCheck = ({ hosts }, change) => {
+  const places = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
+    const facts = ifReachable(hosts[host]);
+    const notes = facts && etcdConfReader(facts) === "shell" ? unmarkedNotes(facts.files.etcdConf?.text ?? "") : [];
+    return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, some]) => {
+      const lines = some.map(({ line }) => String(line));
+      const effect = isHarmless ? "a shell tries it as a command and goes on" : "etcd's next start may fail on it";
+      const text = `${masterPaths.etcdConf} line ${firstOfList(lines, 5)} is neither a setting nor a comment, and ${effect}; if it is a note, put a # before it`;
+      return { host, text };
+    });
+  });
+  return {
+    notes: [...groupBy(places, ({ text }) => text)].map(
+      ([text, some]) => `${some.map(({ host }) => host).join(", ")}: ${text}`,
+    ),
+  };
+};
+
+/** Every edit is tried now, on what the hosts hold: what cannot be edited is refused before anything is touched. */
+export const checkEdits: PreflightCheck = (world, change) => {
+  const accepting = acceptingLoneServers(world, change);
+  // other checks report silent hosts, the quorum, and pools of one server
+  return {
+    refusals: clusterPlans(change)
+      .flatMap((plan) => refusalsFrom(() => plan(world, accepting)))
+      .filter(({ code }) => code !== "removal-unsafe"),
+  };
+};

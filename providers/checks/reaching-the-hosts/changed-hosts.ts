@@ -1,0 +1,145 @@
+/** Hosts that have changed since the last `up` or are no longer declared, and acknowledgements that are not needed. */
+import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
+import {
+  allWithRole,
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  leavingMembers,
+  retiringHosts,
+  returningHosts,
+  stayingHosts,
+} from "../../engine/model/change-hosts.ts";
+import type { Judgement, PreflightCheck } from "../../engine/model/check-result.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { hasRole } from "../../formats/roles.ts";
+import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
+import {
+  type IdentityKind,
+  type LastUp,
+  changedRisk,
+  changedRiskOf,
+  currentIdentities,
+  isChangeAccepted,
+  isNewMaster,
+  undeclaredBalancers,
+} from "../host-identities.ts";
+
+const identityKinds = Object.keys(changedRisk) as readonly IdentityKind[];
+
+/**
+ * An address that now belongs to another machine is always refused. A replaced etcd member is refused for a removal
+ * only. Both can be accepted for a staying host, never for a leaving one: its replacement would be retired instead.
+ */
+export function checkChangedHosts(world: World, change: Change, memory: LastUp): Judgement {
+  const { known, before } = memory;
+  const current = Object.entries(currentIdentities(world, change)).filter(
+    ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,
+  );
+  const changed = current.flatMap(([name, is]) =>
+    identityKinds.flatMap((what) =>
+      judgeIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, memory),
+    ),
+  );
+  const refusalsFor = (what: IdentityKind) =>
+    changed.filter((entry) => entry.what === what).map(({ refusal }) => refusal);
+  const masters = leavingMasters(change);
+  const removes = masters.length + leavingMembers(change).length > 0;
+  const forgotten = undeclaredBalancers(world, change, known).filter(
+    (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
+  );
+  const pools = forgotten.map(
+    (name) =>
+      new Refusal(
+        "balancer-forgotten",
+        `the load balancer ${name} is no longer declared, so its pools would keep ${masters.join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
+        { about: name, risks: [forgottenBalancerRisk(name)] },
+      ),
+  );
+  // an acknowledgement that is left standing might let the next wrong host pass
+  const needless = current.flatMap(([name, is]) =>
+    identityKinds.flatMap((what) => {
+      const risk = changedRiskOf(what, name);
+      const accepting = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
+      return is[what] !== undefined && is[what] === known[name]?.[what]
+        ? accepting.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
+        : [];
+    }),
+  );
+  return {
+    refusals: [
+      ...refusalsFor("machine"),
+      ...(removes ? refusalsFor("member") : []),
+      ...(masters.length > 0 ? pools : []),
+    ],
+    passing: [],
+    notes: [...(removes ? [] : refusalTexts(refusalsFor("member"))), ...needless],
+    left: Object.keys(returningHosts(change)).flatMap((master) =>
+      forgotten.map(
+        (name) => `the load balancer ${name} is no longer declared: if it is in use, add ${master} to its pools`,
+      ),
+    ),
+  };
+}
+
+/** Risks of one host's removal. */
+const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
+
+/** Such a risk does nothing for a staying host today, and would pass unnoticed on the day that it leaves. */
+export const checkEarlyAcceptance: PreflightCheck = (_world, change) => ({
+  notes: change.settings.acknowledge.flatMap((risk) => {
+    const [, name = ""] = removalRisk.exec(risk) ?? [];
+    const mayLeave =
+      name in change.settings.etcd.hosts || (change.settings.retireNodes && name in change.settings.nodes);
+    if (!hasRole({ ...stayingHosts(change), ...returningHosts(change) }, name, "master") && !mayLeave) return [];
+    return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
+  }),
+});
+
+interface ComparedIdentity {
+  readonly name: string;
+  readonly what: IdentityKind;
+  readonly was: string | undefined;
+  readonly is: string | undefined;
+}
+
+function judgeIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
+  if (was === undefined || is === undefined || was === is) return [];
+  // a master that only loses its member stays, so its new machine can be accepted
+  const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
+  if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
+  const address = allWithRole(change, "master", "etcd")[name];
+  const at = address === undefined ? name : `${name} (${address})`;
+  const risk = changedRiskOf(what, name);
+  const { acknowledge } = change.settings;
+  const isSpent = acknowledge.includes(risk);
+  const wanted = isSpent ? `${risk}:${is.slice(0, 8)}` : risk;
+  const accept = isSpent
+    ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${wanted}\``
+    : `acknowledge \`${wanted}\` until the next \`pulumi up\` is through`;
+  const ids = `${what === "machine" ? "its machine id" : "its id"} is ${is}, and was ${was}`;
+  const subject =
+    what === "machine"
+      ? `${at} is another machine than at the last \`pulumi up\`: ${ids}`
+      : `the etcd member of ${at} is another than at the last \`pulumi up\`: ${ids}`;
+  const code = changedRisk[what];
+  if (leaves)
+    return [
+      { what, refusal: new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name }) },
+    ];
+  const text =
+    what === "machine"
+      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${accept}`
+      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${accept}`;
+  return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
+}
+
+/** How to retire the machine that has replaced a master. @param what the changes to acknowledge for it */
+export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
+  const risks = what.map((kind) => `\`${changedRiskOf(kind, name)}\``).join(" and ");
+  const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
+  if (!retiringHosts(change).includes(name))
+    return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${up}; if it is to go, put that key back then`;
+  const [old, list] = leavingMasters(change).includes(name) ? ["master", "masters"] : ["host", "etcd.hosts"];
+  return `The replacement is not retired instead of the old ${old}. Put \`${name}: { address: ${leavingHosts(change)[name]?.address ?? ""} }\` back below openshift-masters:${list} and ${up}; if it is to go, delete the line again then`;
+}

@@ -1,0 +1,49 @@
+/** Clocks of masters and hosts of etcd that are wrong. */
+import { type ClockDifference, isReachable } from "../../cluster/host/facts.ts";
+import { allWithRole } from "../../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../../engine/model/check-result.ts";
+import { nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+
+/**
+ * Seconds by which clocks may differ. Synchronised hosts are within one second; from five minutes on, new certificates
+ * are not valid yet and backups sort wrongly. A minute is far from both, and from the error that a slow answer causes.
+ */
+export const mostClockDifference = 60;
+
+/** A refusal if a host leaves, otherwise a note. The uncertainty of a slow answer counts in the host's favour. */
+export const checkClocks: PreflightCheck = (world, change) => {
+  const wrong = wrongClocks(world, change);
+  if (nobodyLeaves(change)) return { notes: wrong.map(({ text }) => text) };
+  const remedy = "set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it";
+  return { refusals: wrong.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })) };
+};
+
+function wrongClocks(world: World, change: Change): { name: string; text: string }[] {
+  const hosts = allWithRole(change, "master", "etcd");
+  const clocks = Object.entries(world.hosts).flatMap(([name, facts]) => {
+    const ahead = isReachable(facts) && name in hosts ? facts.identity.ahead : undefined;
+    return ahead === undefined ? [] : [{ name, ahead }];
+  });
+  const far = clocks.filter(({ ahead }) => ahead.least > mostClockDifference || ahead.most < -mostClockDifference);
+  if (far.length > 0)
+    return far.map(({ name, ahead }) => ({
+      name,
+      text: `the clock of ${name} is ${clockInWords(ahead)} this machine's`,
+    }));
+  const fast = clocks.toSorted((a, b) => b.ahead.least - a.ahead.least)[0];
+  const slow = clocks.toSorted((a, b) => a.ahead.most - b.ahead.most)[0];
+  if (fast === undefined || slow === undefined) return [];
+  const apart = { least: fast.ahead.least - slow.ahead.most, most: fast.ahead.most - slow.ahead.least };
+  return apart.least > mostClockDifference
+    ? [{ name: fast.name, text: `the clock of ${fast.name} is ${clockInWords(apart)} that of ${slow.name}` }]
+    : [];
+}
+
+function clockInWords({ least, most }: ClockDifference): string {
+  const about = Math.round((least + most) / 2);
+  const seconds = Math.abs(about);
+  const duration = seconds >= 120 ? `${Math.round(seconds / 60)} minutes` : `${seconds} s`;
+  return `${duration} ${about < 0 ? "behind" : "ahead of"}`;
+}

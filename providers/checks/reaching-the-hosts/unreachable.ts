@@ -1,0 +1,148 @@
+/** Hosts that stay must answer and work; a leaving host must answer, unless it is acknowledged as gone. */
+import { type HostAddresses, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { withLeaving } from "../../engine/model/change-edits.ts";
+import {
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  retiringHosts,
+  stayingAs,
+  stayingMasters,
+  staysAs,
+} from "../../engine/model/change-hosts.ts";
+import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
+import { balancerWarning } from "../../engine/model/declared-hosts.ts";
+import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
+import { isLeftInCluster } from "../../engine/model/planner.ts";
+import { type Change, type World, isAcceptedGone } from "../../engine/model/world.ts";
+import { asMasters } from "../../formats/roles.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { brokenHosts, orRetireInstead, orWithoutMember } from "../broken-hosts.ts";
+import { readinessInWords, refuseIllMember } from "../etcd/members.ts";
+import { clusterTraceOf } from "../host-identities.ts";
+
+export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
+  refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
+    ...refuseStayingHost(name, world, change, before),
+  ]),
+  passing: stayingMasters(change).flatMap((name) => {
+    const facts = world.hosts[name];
+    // a master whose etcd is ill is refused for that
+    if (!isReachable(facts) || facts.readiness.ready || brokenHosts(world, change).etcd.has(name)) return [];
+    return new Refusal(
+      "api-not-ready",
+      `the API of ${name} is not ready (${readinessInWords(facts)}): repair it first`,
+      {
+        about: name,
+      },
+    );
+  }),
+});
+
+function* refuseStayingHost(
+  name: string,
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+): Generator<Refusal> {
+  const facts = world.hosts[name];
+  const isMaster = staysAs(name, change, "master");
+  if (!isReachable(facts)) {
+    const { text, risks } = isMaster ? { text: "", risks: [] } : orWithoutMember(name, world, change);
+    yield new Refusal(
+      "host-unreachable",
+      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${orRetireInstead(world, change, before)}${text}`,
+      { about: name, risks },
+    );
+    return;
+  }
+  if (staysAs(name, change, "etcd")) yield* refuseIllMember(name, world, change, before);
+  for (const why of facts.unreadable)
+    yield new Refusal("file-unreadable", `${name}: ${why}, so it cannot be edited`, { about: `${name} ${why}` });
+  if (isMaster && facts.files.masterConfig === undefined)
+    yield new Refusal(
+      "master-config-missing",
+      `${name}: ${masterPaths.masterConfig} is not there: is this a master of OpenShift 3.11?`,
+      { about: name },
+    );
+  yield* refuseSharedMachine(world, name, change);
+}
+
+/** Two names with one machine id. Of two staying hosts, the first in the alphabet reports the pair. */
+function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
+  const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
+  const staying = stayingAs(change, "master", "etcd");
+  return Object.entries(world.hosts).flatMap(([other, facts]) => {
+    const isPair = other !== name && (other > name || !(other in staying));
+    if (!isPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
+    return new Refusal(
+      "one-machine",
+      `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,
+      { about: `${name} ${other}` },
+    );
+  });
+}
+
+export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
+  const refusals: Refusal[] = [];
+  const notes: string[] = [];
+  for (const name of retiringHosts(change)) {
+    const facts = world.hosts[name];
+    if (facts === undefined || isReachable(facts) || isAcceptedGone(name, world, change)) continue;
+    const why = facts.unreachable;
+    if (isStillNamed(name, world, change, before)) {
+      const text = `${name} leaves and cannot be reached (${why}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`;
+      refusals.push(new Refusal("leaving-unreachable", text, { about: name, risks: [`host-gone:${name}`] }));
+    } else if (name in (before ?? {}))
+      notes.push(
+        `${name} leaves, cannot be reached (${why}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
+      );
+    else if (!leavesAs(name, change, "master"))
+      notes.push(
+        `${name} is no member of etcd any more and cannot be reached (${why}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
+      );
+  }
+  return {
+    refusals,
+    passing: leavingMasters(change).flatMap((name) => refuseStillRunning(name, world, change)),
+    notes,
+  };
+};
+
+/**
+ * A running API keeps its address in the `kubernetes` service, so the retirement would fail halfway. The cluster needs
+ * up to 40 s to notice that a machine is off.
+ */
+function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
+  if (!isAcceptedGone(name, world, change)) return [];
+  const { node, serves } = clusterTraceOf(name, world, change);
+  if (node?.ready !== true || !serves) return [];
+  const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off${balancerWarning(name, change)}`;
+  return [new Refusal("gone-host-running", text, { about: name })];
+}
+
+/** A host that was retired earlier need not answer any more, once neither etcd nor the cluster knows it. */
+export function isStillNamed(name: string, world: World, change: Change, before: HostAddresses | undefined): boolean {
+  const members = stayingEtcd(world, change)?.etcd.members ?? [];
+  const isMember = trueUnlessRefused(() => memberOfHost(name, change, members) !== undefined);
+  if (!leavesAs(name, change, "node")) return isMember;
+  const isNode = !isReachable(world.cluster) || world.cluster.nodes.some((node) => node.name === name);
+  if (isMember || isNode) return true;
+  const address = leavingHosts(change)[name]?.address ?? name;
+  return name in (before ?? {}) && isLeftInCluster(world, withLeaving(change, asMasters({ [name]: address })));
+}
+
+/** One cause, such as the key or the link, keeps all hosts silent; any other refusal would follow from it. */
+export function refuseCommonSilence(world: World, change: Change): Refusal | undefined {
+  const hosts = [...stayingMasters(change).map((name) => world.hosts[name]), ...Object.values(world.balancers)];
+  const causes = new Set(hosts.map((facts) => (facts === undefined || isReachable(facts) ? "" : facts.unreachable)));
+  const [cause = ""] = causes;
+  return hosts.length < 2 || causes.size > 1 || cause === ""
+    ? undefined
+    : new Refusal(
+        "nobody-answers",
+        `none of the ${hosts.length} hosts that stay can be reached: ${escapeControls(cause)}`,
+      );
+}

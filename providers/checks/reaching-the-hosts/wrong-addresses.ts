@@ -1,0 +1,116 @@
+/** Addresses that lead to the wrong host. They are reported alone: the remedies of other refusals would do harm. */
+import type { ClusterFacts } from "../../cluster/api/facts.ts";
+import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
+import {
+  allWithRole,
+  leavingHosts,
+  logInsOf,
+  stayingAs,
+  stayingHosts,
+  staysAs,
+} from "../../engine/model/change-hosts.ts";
+import { possibleNodes } from "../../engine/model/host-names.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { canonicalAddress, hasHostName } from "../../formats/addresses.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+
+const isSameAddress = (a: string, b: string): boolean => canonicalAddress(a) === canonicalAddress(b);
+
+/** The address of a host's Node; empty without one. */
+const nodeAddressOf = ({ nodes }: ClusterFacts, name: string): string =>
+  nodes.find((node) => node.name === name)?.address ?? "";
+
+/** The answering host has the name of another declared host or Node: each would get the other's steps. */
+export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change): Refusal[] {
+  const { settings } = change;
+  const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
+  const all = Object.keys({ ...stayingHosts(change), ...leavingHosts(change), ...settings.loadBalancers });
+  return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
+    const facts = hosts[name];
+    if (!isReachable(facts)) return [];
+    const fits = (other: string): boolean => hasHostName(facts.identity, other);
+    if ([name, nodeNameOf(name, change)].some(fits)) return [];
+    // without a Node of its own name it may be any of them
+    const other = [...all, ...(nodes.has(name) ? nodes : [])].find(
+      (candidate) => candidate !== name && fits(candidate),
+    );
+    if (other === undefined) return [];
+    const at = logInsOf(change)[name]?.sshAddress ?? address;
+    return new Refusal(
+      "addresses-mixed-up",
+      `the host that answers for ${name} at ${at} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
+      { about: name },
+    );
+  });
+}
+
+/** Several Nodes fit a host, and none has its name: to drain or delete one of them would be a guess. */
+export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
+  Object.keys(allWithRole(change, "master")).flatMap((name) => {
+    const nodes = possibleNodes(world, change, name);
+    if (nodes.length < 2) return [];
+    const candidates = nodes.map(
+      (node) => `${escapeControls(node.name)} (${node.address ?? "no address"}, ${node.ready ? "Ready" : "NotReady"})`,
+    );
+    return new Refusal(
+      "node-ambiguous",
+      `${name} may be any of ${nodes.length} Nodes: ${candidates.join(", ")}; \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
+      { about: name },
+    );
+  });
+
+/** A declared address belongs to another Node, or a leaving host's Node has a name that the state never learnt. */
+export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
+  if (!isReachable(cluster)) return [];
+
+  const unlearnt = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
+    const node = cluster.nodes.find(
+      (candidate) => candidate.address !== undefined && isSameAddress(candidate.address, address),
+    );
+    const isKnown =
+      node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
+    if (isKnown || staysAs(node.name, change, "master", "node")) return [];
+    return new Refusal(
+      "node-name-unlearnt",
+      `${name} leaves, and the cluster has its address, ${address}, under another name, ${escapeControls(node.name)}: put its line back and run \`pulumi up\`, which learns that name; then delete the line again`,
+      { about: name },
+    );
+  });
+  const wrong = Object.entries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
+    const nodeAddress = nodeAddressOf(cluster, name);
+    if (nodeAddress === "" || isSameAddress(nodeAddress, declared)) return [];
+    const other = cluster.nodes.find(
+      ({ name: nodeName, address = "" }) => nodeName !== name && isSameAddress(address, declared),
+    );
+    if (other === undefined) return [];
+    return new Refusal(
+      "address-of-another",
+      `the address that is declared for ${name}, ${declared}, is that of ${other.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
+      { about: name },
+    );
+  });
+  return [...wrong, ...unlearnt];
+}
+
+/** The cluster does not know the declared address, and that master serves at another: an SSH network, or a typo. */
+export function refuseUnknownAddresses({ cluster }: World, change: Change): Refusal[] {
+  if (!isReachable(cluster)) return [];
+  const { nodes, endpoints } = cluster;
+  const isServed = (address: string): boolean =>
+    endpoints.addresses.some((endpoint) => isSameAddress(endpoint, address));
+  return Object.entries(stayingAs(change, "master")).flatMap(([name, declared]) => {
+    const nodeAddress =
+      nodes.find((node) => node.name === name)?.addresses?.find(isServed) ?? nodeAddressOf(cluster, name);
+    const isKnown =
+      isServed(declared) || nodes.some((node) => node.name !== name && isSameAddress(node.address ?? "", declared));
+    if (isKnown || !isServed(nodeAddress)) return [];
+    return new Refusal(
+      "address-unknown",
+      `the cluster has ${name} at ${nodeAddress}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }\``,
+      { about: name },
+    );
+  });
+}

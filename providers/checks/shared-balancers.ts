@@ -1,0 +1,61 @@
+/** A haproxy on a master or a node: it must be told apart from the host's other services. */
+import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
+import { portOfApi } from "../cluster/haproxy/probe.ts";
+import { ifReachable } from "../cluster/host/facts.ts";
+import { allWithRole, returningMasters } from "../engine/model/change-hosts.ts";
+import type { Judgement } from "../engine/model/check-result.ts";
+import { hostApiPort, identityOf } from "../engine/model/identity.ts";
+import { isLeavingNode } from "../engine/model/nodes.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { isAddressOf } from "../formats/addresses.ts";
+import { allBinds, bindInWords } from "../formats/haproxy/binds.ts";
+import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
+import type { HaproxySettings } from "../formats/settings.ts";
+import { escapeControls } from "../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
+
+export function judgeSharedBalancer(name: string, world: World, change: Change): Partial<Judgement> {
+  const [entry, facts] = [change.settings.loadBalancers[name], ifReachable(world.balancers[name])];
+  if (entry?.kind !== "haproxy" || facts === undefined) return {};
+  const isMaster = name in allWithRole(change, "master") || name in returningMasters(change);
+  if (!isMaster && !isLeavingNode(name, change)) return {};
+  const apiPort = isMaster ? hostApiPort(identityOf(name, change)) : undefined;
+  const problems = [
+    ...(isMaster ? apiPortProblems(name, entry, facts, change) : []),
+    ...loopbackServers(facts, apiPort).map(
+      ({ line, address }) =>
+        `${lineLocation(line)} refers to this host as ${escapeControls(address)}, so the line would stay when the host is retired: write ${entry.address} there, and reload haproxy`,
+    ),
+  ];
+  return {
+    refusals: problems.map(
+      (text, at) => new Refusal("balancer-on-host", `${name}: ${text}`, { about: `${name} ${at}` }),
+    ),
+  };
+}
+
+/** The probes find a master's API by its port, at whatever address. */
+function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): string[] {
+  const identity = identityOf(name, change);
+  const port = hostApiPort(identity);
+  const bind = unlessRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
+  if (bind !== undefined)
+    return [`haproxy binds ${bindInWords(bind)}, and this master's API uses the same port: give haproxy another port`];
+  const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));
+  return isOwnApi
+    ? [`${api} is this master's own API, not haproxy: correct or delete openshift-masters:loadBalancers.${name}.api`]
+    : [];
+}
+
+const isLoopback = ({ machine }: ServerLine): boolean => /^(?:127\.|::1$|localhost(?:\.|$))/i.test(machine);
+
+/** Loopback lines for the API, or in a pool with other hosts. A local service in a pool of its own is not the cluster's. */
+function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined): ServerLine[] {
+  const servers = unlessRefused(() => config.servers) ?? [];
+  return servers.filter(isLoopback).filter(({ section, address }) => {
+    const port = portPart(address);
+    const isPeer = (other: ServerLine): boolean =>
+      other.section === section && !isLoopback(other) && portPart(other.address) === port;
+    return (port !== undefined && port === apiPort) || servers.some(isPeer);
+  });
+}

@@ -1,0 +1,219 @@
+/**
+ * Which operations may share a run. Removals always may, and every arrival can be turned into a removal by a line of
+ * the configuration. So there is always an order that leads out, also for a lost machine and a begun retirement.
+ */
+import { ifReachable, isReachable } from "../cluster/host/facts.ts";
+import { isEmptyMachine } from "../cluster/master/facts.ts";
+import { type Situation, settleOperation } from "../engine/ledger/decision.ts";
+import {
+  type Ledger,
+  type ListedOperation,
+  type OperationUpdate,
+  isReturn,
+  listOperations,
+  updateOperations,
+} from "../engine/ledger/ledger.ts";
+import { stayingMasters } from "../engine/model/change-hosts.ts";
+import { balancerWarning } from "../engine/model/declared-hosts.ts";
+import { identityOf } from "../engine/model/identity.ts";
+import { hasMember } from "../engine/model/members.ts";
+import { isAddressOf } from "../formats/addresses.ts";
+import { groupBy } from "../formats/collections.ts";
+import { hostAndPort } from "../formats/etcd/conf.ts";
+import { clientUrls } from "../formats/master-config.ts";
+import { mastersWithoutEtcd } from "../formats/settings.ts";
+import { firstOfList } from "../formats/text/quote.ts";
+import type { RefusalCode } from "../formats/text/refusal-codes.ts";
+import { Refusal, unlessRefused } from "../formats/text/refusal.ts";
+import { clusterTraceOf } from "./host-identities.ts";
+import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
+
+/**
+ * - `reversal`: a half-retired master is put back
+ * - `completion`: a master that works is added to the lists and pools that lack it
+ * - `late rejoin`: the member is added already
+ */
+type Kind = "retirement" | "member removal" | "node retirement" | Arrival;
+type Arrival = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
+
+const returns = ["return", "reversal", "replacement"] as const;
+const rejoins = ["rejoin", "late rejoin"] as const;
+
+type Conflict = readonly [
+  kinds: readonly Kind[],
+  otherKinds: readonly Kind[],
+  code: RefusalCode,
+  unless?: (arrival: Participant, situation: Situation) => boolean,
+];
+
+/** The pairs that need two runs. All others may share one. */
+const conflicts: readonly Conflict[] = [
+  [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
+  [returns, ["retirement", "member removal", ...rejoins, "completion"], "return-not-alone"],
+  // a returning master is added to the lists of the remaining masters only; a lost one is still in all lists
+  [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
+  [["rejoin"], ["rejoin"], "join-not-alone"],
+  [rejoins, ["retirement", "member removal"], "join-not-alone"],
+  [[...returns, ...rejoins], ["node retirement"], "node-not-alone"],
+];
+
+/** Some commands name them all, and a command line has 128 KiB. */
+const mostLeavingNodes = 100;
+
+interface Participant extends ListedOperation {
+  readonly kind: Kind;
+  /** Undoing the edit of its line postpones it, and the cluster stays as it is. */
+  readonly isNew: boolean;
+}
+
+export interface SharedRun {
+  readonly ledger: Ledger;
+  readonly refusals: readonly Refusal[];
+  readonly left: readonly string[];
+}
+
+/** @param presentNodes the leaving nodes that still have their Nodes; the others only leave files */
+export function shareRun(decided: Ledger, situation: Situation, presentNodes: readonly string[]): SharedRun {
+  const present = new Set(presentNodes);
+  const all = listOperations(decided)
+    .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || present.has(name)))
+    .map((listed) => asParticipant(listed, situation));
+  const hasKind = (...kinds: readonly Kind[]): boolean => all.some(({ kind }) => kinds.includes(kind));
+  const hasOthers = all.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
+  const hasReturn = all.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
+  const updates = new Map<string, OperationUpdate>();
+  const left: string[] = [];
+  for (const { name, kind, operation } of all) {
+    const followsReturn = hasReturn && operation.followUp === true;
+    if (kind !== "completion" || !(hasOthers || followsReturn)) continue;
+    const isDue = !isReturn(operation) || isMissingFromLists(name, situation) || isDisabledInPools(name, situation);
+    // the master works, so its lists can wait for what is more urgent
+    const waits = hasKind("replacement") || followsReturn;
+    if (!isDue) updates.set(operation.id, settleOperation(operation, situation));
+    else if (waits) updates.set(operation.id, { state: "waiting" });
+    else if (isReturn(operation) && !hasKind(...returns)) updates.set(operation.id, { listsOnly: true });
+    if (isDue && waits) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
+  }
+  for (const { name } of all.filter((participant) => staysListedAsMember(participant, situation)))
+    left.push(`run \`pulumi up\` again afterwards: it removes ${name} from the lists of etcd members`);
+  const sharing = all.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
+  return {
+    ledger: updateOperations(decided, ({ operation }) => updates.get(operation.id)),
+    refusals: [
+      ...refuseConflict(sharing, situation),
+      ...refuseTwiceOnOneHost(sharing, situation),
+      ...refuseManyNodes(present.size),
+    ],
+    left,
+  };
+}
+
+/** A master returns without a member, and its retirement has not removed it from the APIs' lists of members. */
+const staysListedAsMember = ({ name, operation }: Participant, situation: Situation): boolean =>
+  isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, situation);
+
+function isListedReplacement({ name, kind }: Participant, situation: Situation): boolean {
+  return kind === "replacement" && isListedAsMember(name, situation);
+}
+
+function isListedAsMember(name: string, { world, change }: Situation): boolean {
+  const identity = identityOf(name, change);
+  return stayingMasters(change).some((master) => {
+    const text = ifReachable(world.hosts[master])?.files.masterConfig?.text ?? "";
+    const urls = unlessRefused(() => clientUrls(text)) ?? [];
+    return urls.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? ""));
+  });
+}
+
+function asParticipant(listed: ListedOperation, situation: Situation): Participant {
+  const { name, role, operation } = listed;
+  const kind = kindOf(listed, situation);
+  const before = situation.ledger.hosts[name]?.operations?.[role];
+  const interrupts = before?.state === "open" || before?.id === operation.id;
+  // without a state, the retirements are those that another state began
+  const isNew = !interrupts && !situation.isFirstRun && operation.listsOnly !== true;
+  const facts = situation.world.hosts[name];
+  const isLost = role === "master" && (!isReachable(facts) || isEmptyMachine(facts));
+  return { ...listed, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
+}
+
+function kindOf({ name, role, operation }: ListedOperation, { world, change }: Situation): Kind {
+  if (operation.direction === "out")
+    return ({ master: "retirement", etcd: "member removal", node: "node retirement" } as const)[role];
+  if (role === "etcd") return hasMember(name, world, change) === false ? "rejoin" : "late rejoin";
+  if (!isReturn(operation) || clusterTraceOf(name, world, change).node?.returned === operation.left)
+    return "completion";
+  if (operation.source === "archive") return "replacement";
+  return operation.wasOut ? "return" : "reversal";
+}
+
+const titles: Readonly<Record<Kind, string>> = {
+  retirement: "the retirement",
+  "member removal": "the removal of the etcd member",
+  "node retirement": "the retirement",
+  return: "the return",
+  reversal: "the return",
+  replacement: "the replacement",
+  rejoin: "the rejoin",
+  "late rejoin": "the rejoin",
+  completion: "the adoption",
+};
+
+const namesOf = (some: readonly Participant[]): string =>
+  firstOfList(
+    some.map(({ name }) => name),
+    3,
+  );
+
+const describe = (some: readonly Participant[]): string =>
+  [...groupBy(some, ({ kind }) => titles[kind])].map(([title, same]) => `${title} of ${namesOf(same)}`).join(" and ");
+
+/** Only the first conflict is reported, since its way out may resolve the others. */
+function refuseConflict(all: readonly Participant[], situation: Situation): Refusal[] {
+  for (const [kinds, otherKinds, code, unless] of conflicts) {
+    const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, situation) !== true);
+    const others = all.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
+    if (arrivals.length === 0 || others.length === 0) continue;
+    const first = arrivals.filter((each) => !others.includes(each));
+    const text = `${describe(first)} cannot share a run with ${describe(others)}. ${wayOut(arrivals, others, situation)}`;
+    return [new Refusal(code, text)];
+  }
+  return [];
+}
+
+function wayOut(
+  arrivals: readonly Participant[],
+  others: readonly Participant[],
+  { isFirstRun, change }: Situation,
+): string {
+  const postponed = [others, arrivals].find((some) => some.every(({ isNew }) => isNew));
+  if (postponed !== undefined)
+    return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
+  const lost = arrivals.filter(({ kind }) => kind === "replacement");
+  // without a state, an undeclared master is only retired if it does not answer
+  const turnOff = isFirstRun ? "power it off, " : "";
+  const warnings = isFirstRun ? lost.map(({ name }) => balancerWarning(name, change)).join("") : "";
+  if (lost.length > 0)
+    return `Retire the lost machine first: ${turnOff}delete the line of ${namesOf(lost)} and run \`pulumi up\`, which may ask for \`host-gone:${lost[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\`${warnings}`;
+  const undo = arrivals.some(({ role }) => role === "etcd") ? "write `etcd: false` into the line" : "delete the line";
+  return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
+}
+
+function refuseTwiceOnOneHost(all: readonly Participant[], { change }: Situation): Refusal[] {
+  const members = new Set(all.flatMap(({ name, kind }) => (kind === "member removal" ? [name] : [])));
+  return all.flatMap(({ name, kind, operation }) => {
+    if (kind === "node retirement" && members.has(name)) {
+      const text = `${name} leaves as a node and as a host of etcd in one change: do one, \`pulumi up\`, then the other`;
+      return new Refusal("node-not-alone", text, { about: name });
+    }
+    const keepsMember = (returns as readonly Kind[]).includes(kind) && operation.roles.includes("etcd");
+    if (!keepsMember || !mastersWithoutEtcd(change.settings).includes(name)) return [];
+    const text = `${name} comes back with \`etcd: false\`, but etcd still has its member. Either delete its line, run \`pulumi up\`, and add the line again; or restore it without \`etcd: false\`, and add that key afterwards`;
+    return new Refusal("return-not-alone", text, { about: name });
+  });
+}
+
+export function refuseManyNodes(count: number): Refusal[] {
+  const text = `${count} nodes would leave, and one change takes ${mostLeavingNodes} at most: put the lines of the others back for a later one`;
+  return count > mostLeavingNodes ? [new Refusal("nodes-too-many", text)] : [];
+}

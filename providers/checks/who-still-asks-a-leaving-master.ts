@@ -1,0 +1,99 @@
+/** What still names the leaving hosts: refused if a kubelet, controller or our `oc` depends on it, else a note. */
+import { isReachable } from "../cluster/host/facts.ts";
+import type { Asker, Finding } from "../cluster/leftovers/finding.ts";
+import { leavingHostNames } from "../engine/model/change-hosts.ts";
+import type { PreflightCheck } from "../engine/model/check-result.ts";
+import { nobodyLeaves } from "../engine/model/planner.ts";
+import type { Change, World } from "../engine/model/world.ts";
+import { groupBy } from "../formats/collections.ts";
+import { firstOfList } from "../formats/text/quote.ts";
+import type { RefusalCode } from "../formats/text/refusal-codes.ts";
+import { Refusal } from "../formats/text/refusal.ts";
+import { isLeftToPeople, leftoverFindings } from "./leftovers/findings.ts";
+import { findingsInWords, unsearchedPlaces } from "./leftovers/format.ts";
+
+/** In the order of mending. Each of them would stop the run half-way, or turn a Node NotReady. */
+const harmByAsker: Readonly<Record<Asker, { readonly code: RefusalCode; readonly what: string }>> = {
+  oc: {
+    code: "oc-asks-leaving",
+    what: "`oc` of a master that stays asks a master that leaves, and this program would lose the cluster half-way",
+  },
+  controllers: {
+    code: "controllers-ask-leaving",
+    what: "the API and the controllers of a master that stays ask a master that leaves",
+  },
+  kubelet: { code: "kubelet-asks-leaving", what: "a kubelet that stays asks a master that leaves" },
+};
+
+const refuseAskers = (all: readonly Finding[]): Refusal[] =>
+  Object.entries(harmByAsker).flatMap(([asker, { code, what }]) =>
+    findingsInWords(
+      all.filter(({ asks }) => asks === asker),
+      (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""),
+    ).map((places) => new Refusal(code, `${what}: ${places}`, { about: places })),
+  );
+
+/** `oc` leads to a master that is off, so the cluster cannot be asked; any other refusal would follow from that. */
+export function refuseAskingInVain(world: World, change: Change): Refusal[] {
+  if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
+  const all = leftoverFindings(world, change);
+  return all.some(({ asks }) => asks === "oc") ? refuseAskers(all) : [];
+}
+
+/** A stale mention must not block a retirement, but a client that asks only the leaving master would lose the API. */
+export const checkLeftovers: PreflightCheck = (world, change) => {
+  if (world.leftovers === undefined || nobodyLeaves(change)) return {};
+  const all = leftoverFindings(world, change);
+  const missed = unsearchedPlaces(world);
+  const removals = leavingHostNames(change).flatMap((leaving) =>
+    describeRemovals(
+      leaving,
+      all.filter((finding) => finding.leaving === leaving),
+    ),
+  );
+  const routine = [...removals, ...describeRemaining(all)];
+  return {
+    refusals: refuseAskers(all),
+    notes: [
+      ...routine,
+      ...(missed.length === 0 ? [] : [`not looked at for who names the leaving hosts: ${missed.join("; ")}`]),
+    ],
+    routine,
+    left: placesLeft(all),
+  };
+};
+
+/** Where nobody but the administrator takes the names out: `/etc/hosts names it on 6 hosts (line 8)`. */
+function placesLeft(all: readonly Finding[]): string[] {
+  const left = all.filter(({ outcome, isHarmless }) => isLeftToPeople(outcome) && !isHarmless);
+  return [...groupBy(left, ({ what }) => what)].map(([what, some]) => {
+    const hosts = [...new Set(some.map(({ on }) => on))];
+    const lines = [...new Set(some.flatMap((finding) => finding.lines))].map(String);
+    const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
+    const who = [...new Set(some.map(({ leaving }) => leaving))];
+    return `${what} names ${firstOfList(who, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${firstOfList(lines, 3)})`}`;
+  });
+}
+
+function describeRemovals(leaving: string, some: readonly Finding[]): string[] {
+  const types = [...new Set(some.flatMap(({ outcome }) => (isLeftToPeople(outcome) ? [] : [outcome.fixedBy])))];
+  const fixed = types.map((type) => {
+    const mended = some.filter(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === type);
+    const places = [...groupBy(mended, ({ what }) => what)].map(([what, findings]) => {
+      const on = [...new Set(findings.map((finding) => finding.on))];
+      return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
+    });
+    return `${type} (${firstOfList(places, 4)})`;
+  });
+  return fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`];
+}
+
+/** One sentence for each place, however many leaving hosts it refers to. */
+function describeRemaining(all: readonly Finding[]): string[] {
+  const left = all.filter(({ outcome }) => isLeftToPeople(outcome));
+  const names = [...new Set(left.map(({ leaving }) => leaving))];
+  const who = `${firstOfList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
+  return findingsInWords(left, (outcome) => (isLeftToPeople(outcome) ? outcome.left : "")).map(
+    (place) => `${who} named in a place that is left to you: ${place}`,
+  );
+}

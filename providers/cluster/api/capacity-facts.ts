@@ -1,0 +1,176 @@
+/** Reads what `roomProbe` and `workloadProbe` print. */
+import { controllerKey } from "../../actions/drain/dry-run.ts";
+import { groupBy, sumOf } from "../../formats/collections.ts";
+import type { Unknown } from "../host/facts.ts";
+import { controllerKinds } from "./capacity-probe.ts";
+import type { Labels, Requirement } from "./disruption-budgets.ts";
+import type { PodFacts } from "./facts.ts";
+import { fieldWords, readRows } from "./rows.ts";
+import {
+  type NodeTerms,
+  type PersistentVolume,
+  type PodVolumes,
+  parseNodeTerms,
+  parsePodVolumes,
+  parseRequirement,
+  parseVolumeRow,
+} from "./volumes.ts";
+
+/** Processors, and bytes. */
+export interface Amounts {
+  readonly cpu: number;
+  readonly memory: number;
+}
+
+export interface Taint {
+  readonly key: string;
+  readonly value: string;
+  readonly effect: string;
+}
+
+/** An empty key or effect stands for all. */
+export interface Toleration extends Taint {
+  readonly anyValue: boolean;
+}
+
+export interface RoomNode {
+  readonly name: string;
+  readonly labels: Labels;
+  readonly taints: readonly Taint[];
+  readonly offers: Amounts & { readonly pods: number };
+  /** It is Ready and schedulable. */
+  readonly takesPods: boolean;
+}
+
+export interface RoomPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller" | "mirror"> {
+  /** Empty while it has none. */
+  readonly node: string;
+  readonly labels: Labels;
+  /** Its DeploymentConfig; empty without one. */
+  readonly config: string;
+  readonly images: readonly string[];
+  /** Seconds since the epoch; 0: unknown. */
+  readonly created: number;
+  readonly ending: boolean;
+  readonly ready: boolean;
+  /** The scheduler has found no host for it. */
+  readonly unplaceable: boolean;
+  readonly asks: Amounts;
+  /** As `80/TCP`. */
+  readonly hostPorts: readonly string[];
+  readonly selector: Labels;
+  /** Its required node affinity. */
+  readonly near: NodeTerms;
+  /** It shares no value of the label `by` with the pods of its namespace that meet `from`. */
+  readonly apart: readonly { readonly by: string; readonly from: readonly Requirement[] }[];
+  readonly tolerations: readonly Toleration[];
+  readonly volumes: PodVolumes;
+  /** Its controller's template has its Node as `nodeName`, so a new pod bypasses the scheduler and the cordon. */
+  readonly pinned: boolean;
+}
+
+export interface ServiceSelector {
+  readonly namespace: string;
+  readonly selector: Labels;
+}
+
+/** The answer of `workloadProbe` has pods only. */
+export interface RoomFacts {
+  readonly nodes: readonly RoomNode[];
+  readonly pods: readonly RoomPod[];
+  readonly volumes: readonly PersistentVolume[];
+  readonly services: readonly ServiceSelector[];
+}
+
+export function roomFacts(stdout: string): RoomFacts | Unknown {
+  const rows = readRows(stdout, "pods");
+  if ("unknown" in rows) return rows;
+  const nodeByController = new Map(rows("objects", parseControllerRow, controllerKinds));
+  return {
+    nodes: rows("objects", parseNodeRow, ["Node"]),
+    pods: rows("pods", (row) => parsePodRow(row, nodeByController)),
+    volumes: rows("objects", parseVolumeRow, ["PersistentVolume"]),
+    services: rows("objects", parseServiceRow, ["Service"]),
+  };
+}
+
+const parseServiceRow = (row: URLSearchParams): RoomFacts["services"][number] => ({
+  namespace: row.get("namespace") ?? "",
+  selector: labelsOf(row, "select"),
+});
+
+const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName: string] => [
+  controllerKey({
+    namespace: row.get("namespace") ?? "",
+    owner: row.get("kind") ?? "",
+    controller: row.get("name") ?? "",
+  }),
+  row.get("node") ?? "",
+];
+
+const labelsOf = (row: URLSearchParams, name: string): Labels =>
+  new Map(fieldWords(row, name).map(([key = "", value = ""]) => [key, value]));
+
+const hasCondition = (row: URLSearchParams, start: string): boolean =>
+  row.getAll("is").some((condition) => condition.startsWith(start));
+
+function parseNodeRow(row: URLSearchParams): RoomNode {
+  const [cpu, memory, pods] = fieldWords(row, "offer")[0] ?? [];
+  return {
+    name: row.get("name") ?? "",
+    labels: labelsOf(row, "label"),
+    taints: fieldWords(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
+    offers: { cpu: quantityOf(cpu), memory: quantityOf(memory), pods: quantityOf(pods) },
+    takesPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
+  };
+}
+
+function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): RoomPod {
+  const [owner = "", controller = ""] = fieldWords(row, "owner")[0] ?? [];
+  const [namespace, node] = [row.get("namespace") ?? "", row.get("node") ?? ""];
+  // init containers run one after the other, and before the others
+  const asked = (at: number): number =>
+    Math.max(
+      sumOf(fieldWords(row, "ask"), (words) => quantityOf(words[at])),
+      ...fieldWords(row, "first").map((words) => quantityOf(words[at])),
+    );
+  return {
+    namespace,
+    name: row.get("name") ?? "",
+    owner,
+    controller,
+    mirror: Boolean(row.get("mirror")),
+    node,
+    labels: labelsOf(row, "label"),
+    config: row.get("config") ?? "",
+    images: row.getAll("image"),
+    created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
+    ending: Boolean(row.get("ending")),
+    ready: hasCondition(row, "Ready True "),
+    unplaceable: hasCondition(row, "PodScheduled False Unschedulable"),
+    asks: { cpu: asked(0), memory: asked(1) },
+    hostPorts: fieldWords(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
+    selector: labelsOf(row, "select"),
+    near: parseNodeTerms(row),
+    apart: [...groupBy(fieldWords(row, "apart"), ([n]) => n).values()].map((term) => ({
+      by: term[0][1] ?? "",
+      from: term.map((words) => parseRequirement(words.slice(2))),
+    })),
+    tolerations: fieldWords(row, "tolerate").map(([key = "", operator, value = "", effect = ""]) => ({
+      key,
+      value,
+      effect,
+      anyValue: operator === "Exists",
+    })),
+    volumes: parsePodVolumes(row),
+    pinned: node !== "" && nodeByController.get(controllerKey({ namespace, owner, controller })) === node,
+  };
+}
+
+/** `100m`, `128Mi`, `1e3`, as Kubernetes writes amounts; 0 for anything else. */
+export function quantityOf(text = ""): number {
+  const [, number, unit = "", binary] =
+    /^(\d{1,20}(?:\.\d{0,9})?(?:[eE][+-]?\d{1,2})?)(?:([numkKMGTPE])(i)?)?$/.exec(text) ?? [];
+  const power = unit === "" ? 0 : "num KMGTPE".indexOf(unit === "k" ? "K" : unit) - 3;
+  return Number(number ?? 0) * (binary === undefined ? 1000 : 1024) ** power;
+}

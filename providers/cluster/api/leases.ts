@@ -1,0 +1,70 @@
+/**
+ * Which host leads the controllers. 3.11 has three leases, as annotations of ConfigMaps; other releases have fewer of
+ * them, as annotations of Endpoints or as Lease objects. An upgrade leaves the old ones behind.
+ */
+import { mayBeSameHost } from "../../formats/addresses.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+
+/** Lease → the host that holds it, as it calls itself. */
+export type Leases = Readonly<Record<string, string>>;
+
+const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
+
+/** A lease this many seconds older than the others was left behind by an upgrade; one in use lasts 15. */
+const abandonedAfter = 300;
+
+/** A lease as its holder wrote it last. */
+export interface Renewal {
+  readonly holder: string;
+  /** The time as the holder wrote it, by its own clock; may be empty. */
+  readonly renewed: string;
+}
+
+/** Lease → who renewed it last, and when. */
+export type Renewals = Readonly<Record<string, Renewal>>;
+
+/** @param rows `name|holder|renewal time` or `name|JSON annotation`; a lease may come more than once */
+export function renewalsFrom(rows: readonly string[]): Renewals {
+  const parsed = rows.map((row) => {
+    const [name = "", ...rest] = row.split("|");
+    const record = rest.join("|");
+    const inJson = (key: string) => new RegExp(`"${key}":"([^"]*)"`).exec(record)?.[1] ?? "";
+    const [holder = "", renewed = ""] = record.startsWith("{") ? [inJson("holderIdentity"), inJson("renewTime")] : rest;
+    return { name, holder: holderHost(holder), renewed, at: Date.parse(renewed) / 1000 || undefined };
+  });
+  const held = parsed.filter(({ name, holder }) => leaseNames.includes(name) && holder !== "");
+  const last = Math.max(...held.map(({ at = 0 }) => at));
+  const used = held.filter(({ at = last }) => last - at < abandonedAfter);
+  return Object.fromEntries(
+    leaseNames.flatMap((name) => {
+      const [latest] = used.filter((lease) => lease.name === name).toSorted((a, b) => (b.at ?? 0) - (a.at ?? 0));
+      return latest === undefined ? [] : [[name, { holder: latest.holder, renewed: latest.renewed }]];
+    }),
+  );
+}
+
+/** @param rows as `renewalsFrom` has them */
+export const leasesFrom = (rows: readonly string[]): Leases =>
+  Object.fromEntries(Object.entries(renewalsFrom(rows)).map(([name, { holder }]) => [name, holder]));
+
+const uuid = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+/** `master-<host>-<address>-<8 characters>`. */
+const guideHolder = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
+
+/** A holder is a bare host name, `host_uuid`, or as the vendor's guide shows it. */
+const holderHost = (identity: string): string =>
+  escapeControls(identity.trim().replace(uuid, "").replace(guideHolder, "$1"));
+
+/** The host with its leases, for a message; undefined only if other hosts are known to hold all leases. */
+export function describeRemainingLeader(leases: Leases, host: string): string | undefined {
+  if (Object.keys(leases).length === 0) return "nobody that can be asked";
+  const held = leasesHeldBy(leases, host);
+  return held.length === 0 ? undefined : `${host} (${held.join(", ")})`;
+}
+
+/** The leases that a host holds, whatever it calls itself. */
+export const leasesHeldBy = (leases: Leases, host: string): string[] =>
+  Object.entries(leases).flatMap(([name, holder]) => (mayBeSameHost(holder, host) ? [name] : []));
+
+/** The hosts that hold a lease, each once. */
+export const leaseHolders = (leases: Leases): string[] => [...new Set(Object.values(leases))];

@@ -1,0 +1,46 @@
+/** OpenShift SDN: whether a cluster uses it, and the state of its `sdn` pods. */
+import type { Unknown } from "../host/facts.ts";
+import { scriptInParts } from "../host/framed-output.ts";
+import { clusterShell } from "./oc-environment.ts";
+import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
+
+export const sdnNamespace = "openshift-sdn";
+
+export interface SdnPod {
+  readonly name: string;
+  /** The name of its Node. */
+  readonly node: string;
+  /** The pod has no readiness probe, so this only means that its container runs. */
+  readonly ready: boolean;
+}
+
+export interface SdnFacts {
+  /** Without those that are being deleted. */
+  readonly pods: readonly SdnPod[];
+}
+
+/** @param masterConfig the text of a master-config.yaml */
+export const usesOpenShiftSdn = (masterConfig: string): boolean =>
+  /^[^#\n]*\bnetworkPluginName["']?:[ \t]*["']?redhat\/openshift-ovs-/im.test(masterConfig);
+
+const { word, field, within, each } = rowTemplate;
+
+const podRow =
+  within(".metadata", field("name", word(".name")) + field("deleted", word(".deletionTimestamp"))) +
+  within(".spec", field("node", word(".nodeName"))) +
+  within(".status", each(".conditions", field("condition", word(".type"), word(".status"))));
+
+export const sdnProbe = (): string =>
+  scriptInParts(`${clusterShell}
+checked sdn o get pods -n ${sdnNamespace} -l app=sdn -o ${rowsFormat(podRow)}`);
+
+export function parseSdnPods(stdout: string): SdnFacts | Unknown {
+  const rows = readRows(stdout, "sdn");
+  if ("unknown" in rows) return rows;
+  const parsePod = (row: URLSearchParams): SdnPod => ({
+    name: row.get("name") ?? "",
+    node: row.get("node") ?? "",
+    ready: row.getAll("condition").includes("Ready True"),
+  });
+  return { pods: rows("sdn", (row) => (row.get("deleted") ? [] : [parsePod(row)])).flat() };
+}

@@ -1,0 +1,65 @@
+/** Queries the cluster's volumes, and finds out which addresses their servers have. */
+import { isIpLiteral } from "../../formats/addresses.ts";
+import { sh } from "../../formats/text/quote.ts";
+import type { Unknown } from "../host/facts.ts";
+import { scriptInParts } from "../host/framed-output.ts";
+import { clusterShell } from "./oc-environment.ts";
+import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
+import { type PersistentVolume, type RemoteSources, parseVolumeRow, volumeRow } from "./volumes.ts";
+
+export interface ServerAddresses {
+  /** The addresses of each Endpoints object, by `namespace/name`. Only read if a GlusterFS volume exists. */
+  readonly endpoints: ReadonlyMap<string, readonly string[]>;
+  /** The addresses of each server name, as a master resolves it. A name that does not resolve is absent. */
+  readonly resolved: ReadonlyMap<string, readonly string[]>;
+}
+
+export interface StorageFacts extends ServerAddresses {
+  readonly volumes: readonly PersistentVolume[];
+}
+
+export const volumeProbe = (): string =>
+  scriptInParts(`${clusterShell}
+checked volumes o get persistentvolumes -o ${rowsFormat(volumeRow)}`);
+
+export function parseVolumes(stdout: string): readonly PersistentVolume[] | Unknown {
+  const rows = readRows(stdout, "volumes");
+  return "unknown" in rows ? rows : rows("volumes", parseVolumeRow);
+}
+
+const { word, field, within, each } = rowTemplate;
+
+const endpointsRow =
+  within(".metadata", field("name", `${word(".namespace")}/${word(".name")}`)) +
+  each(".subsets", [".addresses", ".notReadyAddresses"].map((list) => each(list, field("ip", word(".ip")))).join(""));
+
+/** Each may take two seconds if a name server is down. */
+const mostNames = 25;
+
+/** Undefined if no volume needs it. */
+export function serverProbe(sources: readonly RemoteSources[]): string | undefined {
+  const hosts = new Set(sources.flatMap(({ servers }) => servers.map(({ host }) => host)));
+  const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, mostNames);
+  const hasGluster = sources.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
+  if (names.length === 0 && !hasGluster) return undefined;
+  return scriptInParts(`${clusterShell}
+resolve() { for name; do
+    timeout 2 getent ahosts "$name" 2>/dev/null | while read -r ip _; do echo "row&name=$name&ip=$ip"; done
+  done; echo end; }
+${sh`checked names resolve ${names}`}
+${hasGluster ? `checked endpoints timeout 120 oc get endpoints --all-namespaces -o ${rowsFormat(endpointsRow)}` : ""}`);
+}
+
+export function parseServerAddresses(stdout: string): ServerAddresses | Unknown {
+  const rows = readRows(stdout, "names");
+  if ("unknown" in rows) return rows;
+  const addressesByName = (part: string): Map<string, string[]> => {
+    const addresses = new Map<string, string[]>();
+    for (const row of rows(part, (same) => same)) {
+      const name = row.get("name") ?? "";
+      addresses.set(name, [...new Set([...(addresses.get(name) ?? []), ...row.getAll("ip")])]);
+    }
+    return addresses;
+  };
+  return { endpoints: addressesByName("endpoints"), resolved: addressesByName("names") };
+}

@@ -1,0 +1,188 @@
+/** PersistentVolumes and the volumes of pods: where their data is stored. */
+import { z } from "zod";
+import { addressOfInput } from "../../engine/model/inputs.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { type Labels, type Requirement, meetsRequirement } from "./disruption-budgets.ts";
+import { fieldWords, rowTemplate } from "./rows.ts";
+
+/** A Node must meet all requirements of one term. No terms: any Node. */
+export type NodeTerms = readonly (readonly Requirement[])[];
+
+export interface HostPath {
+  readonly path: string;
+  /** `hostPath.type`; empty if it is not set. */
+  readonly type: string;
+}
+
+/** The servers that one or more volumes are mounted from. */
+export interface RemoteSources {
+  readonly servers: readonly { readonly protocol: string; readonly host: string }[];
+  /** The Endpoints that list GlusterFS servers, as `namespace/name`. */
+  readonly glusterEndpoints: readonly string[];
+}
+
+export interface PersistentVolume extends RemoteSources {
+  readonly name: string;
+  /** `namespace/name`; empty if it is not claimed. */
+  readonly claim: string;
+  /** Set for a `local` or `hostPath` volume. */
+  readonly onHost: (HostPath & { readonly kind: "local" | "hostPath" }) | undefined;
+  readonly affinity: NodeTerms;
+  /** The values of its labels and annotations: provisioners of host folders record their Node there. */
+  readonly hints: readonly string[];
+}
+
+export interface PodVolumes extends RemoteSources {
+  /** The host's folders and files that a container may write to. */
+  readonly writablePaths: readonly HostPath[];
+  /** Each as `namespace/name`. */
+  readonly claims: readonly { readonly name: string; readonly isWritable: boolean }[];
+}
+
+export const noVolumes: PodVolumes = { writablePaths: [], claims: [], servers: [], glusterEndpoints: [] };
+
+const { word, field, within, each, annotation, requirement } = rowTemplate;
+
+const server = (protocol: string, path: string): string => field("server", protocol, word(path));
+
+const remoteSources = [
+  within(".nfs", server("NFS", ".server")),
+  within(".iscsi", server("iSCSI", ".targetPortal") + each(".portals", server("iSCSI", "."))),
+  within(".cephfs", each(".monitors", server("Ceph", "."))),
+  within(".rbd", each(".monitors", server("Ceph", "."))),
+  within(".glusterfs", field("gluster", word(".endpointsNamespace"), word(".endpoints"))),
+].join("");
+
+/** Inside a NodeSelector. `matchFields` can only select `metadata.name`. */
+export const nodeTermsTemplate = each(
+  "$n, $term := .nodeSelectorTerms",
+  ["$term.matchExpressions", "$term.matchFields"]
+    .map((path) => each(path, field("near", "{{$n}}", requirement)))
+    .join(""),
+);
+
+const writableMounts = each(
+  ".volumeMounts",
+  `{{if .readOnly}}{{else}}${field("mount", word(".name"), word(".subPath"))}{{end}}`,
+);
+
+/** Inside a pod's spec. */
+export const podVolumesTemplate = [
+  each(".containers", writableMounts),
+  each(".initContainers", writableMounts),
+  each(
+    "$volume := .volumes",
+    within(".hostPath", field("path", word("$volume.name"), word(".type"), word(".path"))) +
+      within(".persistentVolumeClaim", field("claim", word("$volume.name"), word(".readOnly"), word(".claimName"))) +
+      remoteSources,
+  ),
+].join("");
+
+/** No Node has a longer name. */
+const hints = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
+
+export const volumeRow = [
+  within(
+    ".metadata",
+    field("name", word(".name")) +
+      annotation("alpha", "volume.alpha.kubernetes.io/node-affinity") +
+      hints(".labels") +
+      hints(".annotations"),
+  ),
+  within(
+    ".spec",
+    [
+      within(".claimRef", field("claim", word(".namespace"), word(".name"))),
+      within(".local", field("path", "local", "", word(".path"))),
+      within(".hostPath", field("path", "hostPath", word(".type"), word(".path"))),
+      within(".nodeAffinity .required", nodeTermsTemplate),
+      remoteSources,
+    ].join(""),
+  ),
+].join("");
+
+export const parseRequirement = ([key = "", operator = "", ...values]: readonly string[]): Requirement => ({
+  key,
+  operator,
+  values,
+});
+
+export const parseNodeTerms = (row: URLSearchParams): NodeTerms =>
+  [...groupBy(fieldWords(row, "near"), ([n]) => n).values()].map((term) =>
+    term.map((words) => parseRequirement(words.slice(1))),
+  );
+
+export const meetsNodeTerms = (terms: NodeTerms, node: { readonly name: string; readonly labels: Labels }): boolean =>
+  terms.length === 0 ||
+  terms.some((term) =>
+    term.every((rule) =>
+      meetsRequirement(rule, rule.key === "metadata.name" ? new Map([[rule.key, node.name]]) : node.labels),
+    ),
+  );
+
+/** @param namespace where Gluster's Endpoints are, unless the volume says otherwise */
+const parseRemoteSources = (row: URLSearchParams, namespace: string): RemoteSources => ({
+  servers: fieldWords(row, "server").map(([protocol = "", host = ""]) => ({ protocol, host: addressOfInput(host) })),
+  glusterEndpoints: fieldWords(row, "gluster").map(([own = "", name = ""]) => `${own || namespace}/${name}`),
+});
+
+/** The API refuses `..`, so only `.` and extra slashes have to be removed. */
+const cleanPath = (path: string): string =>
+  `/${path
+    .split("/")
+    .filter((part) => part !== "" && part !== ".")
+    .join("/")}`;
+
+export function parsePodVolumes(row: URLSearchParams): PodVolumes {
+  if (!["path", "claim", "server", "gluster"].some((name) => row.has(name))) return noVolumes;
+  const namespace = row.get("namespace") ?? "";
+  const mounts = groupBy(fieldWords(row, "mount"), ([volume]) => volume);
+  return {
+    writablePaths: fieldWords(row, "path").flatMap(([volume, type = "", ...path]) =>
+      (mounts.get(volume) ?? []).map(([, ...subPath]) => ({
+        path: cleanPath(`${path.join(" ")}/${subPath.join(" ")}`),
+        type,
+      })),
+    ),
+    claims: fieldWords(row, "claim").map(([volume, readOnly, name = ""]) => ({
+      name: `${namespace}/${name}`,
+      isWritable: readOnly === "" && mounts.has(volume),
+    })),
+    ...parseRemoteSources(row, namespace),
+  };
+}
+
+export function parseVolumeRow(row: URLSearchParams): PersistentVolume {
+  const [claim = []] = fieldWords(row, "claim");
+  const [kind, type = "", ...path] = fieldWords(row, "path")[0] ?? [];
+  const affinity = parseNodeTerms(row);
+  return {
+    name: row.get("name") ?? "",
+    claim: claim.join("/"),
+    onHost: kind === "local" || kind === "hostPath" ? { kind, type, path: cleanPath(path.join(" ")) } : undefined,
+    affinity: affinity.length > 0 ? affinity : parseAlphaAffinity(row.get("alpha") ?? ""),
+    hints: row.getAll("hint"),
+    ...parseRemoteSources(row, claim[0] ?? ""),
+  };
+}
+
+const requirementSchema = z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) });
+const alphaAffinitySchema = z.object({
+  requiredDuringSchedulingIgnoredDuringExecution: z.object({
+    nodeSelectorTerms: z.array(z.object({ matchExpressions: z.array(requirementSchema) })),
+  }),
+});
+
+/** Local volumes from before OpenShift 3.10 have their affinity in an annotation. */
+function parseAlphaAffinity(json: string): NodeTerms {
+  if (json === "") return [];
+  try {
+    const { nodeSelectorTerms } = alphaAffinitySchema.parse(
+      JSON.parse(json),
+    ).requiredDuringSchedulingIgnoredDuringExecution;
+    return nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions);
+  } catch {
+    // the volume is then reported as one whose host is unknown
+    return [];
+  }
+}

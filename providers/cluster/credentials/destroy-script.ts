@@ -1,0 +1,124 @@
+/** The script that destroys a host's credentials, and the commands for doing it manually. */
+import { inChunks } from "../../formats/collections.ts";
+import { quote, sh } from "../../formats/text/quote.ts";
+import type { FoundCredential, HashedFile } from "./facts.ts";
+import { localPathsShell } from "./local-paths-shell.ts";
+import type { Credential, CredentialHandling } from "./table.ts";
+
+/**
+ * `destroy HASH PATH…`: files of one content go together. They may be one file with several names, and the first to go
+ * would change the others. Certificates are public and only removed, since openshift-ansible links the CA's certificate
+ * into every folder.
+ *
+ * `destroy_in_home HASH PATH`: a user can swap the file or its folder for a link at any time. So the file is opened
+ * once, and that open file is checked and overwritten.
+ */
+const destroyShell = String.raw`is_plain() { resolve "$1"
+  case $? in 1) return 1 ;; 2) printf '%s is not on a local file system\n' "$1" >&2; return 1 ;; esac
+  [ "$real" = "$1" ] && [ -f ".$1" ]; }
+has_hash() { [ "$(sha256sum <"$2" | cut -c 1-64)" = "$1" ]; }
+destroy() {
+  hash=$1; shift
+  for file; do
+    shift
+    if is_plain "$file" && has_hash "$hash" ".$file"; then set -- "$@" ".$file"; fi
+  done
+  for file; do
+    case $file in *.crt) rm -f -- "$file" ;; *) shred -u -- "$file" ;; esac
+  done
+}
+destroy_in_home() (
+  is_plain "$2" && cd -P ".${"${2%/*}"}" && [ "$(pwd -P)" = "$root${"${2%/*}"}" ] || exit
+  file=./${"${2##*/}"}; open=/proc/self/fd/3
+  exec 3<"$file"
+  [ "$(readlink $open)" = "$root$2" ] && [ -f $open ] && [ "$(stat -Lc %h $open)" = 1 ] && has_hash "$1" $open &&
+    shred -- $open && rm -f -- "$file"
+)`;
+
+/**
+ * Destroys these files, each only if it is on a local file system and is still what was hashed. Safe to run twice; what
+ * fails is reported on standard error.
+ * @param machine the host's machine id; on another machine nothing is done, exit 3
+ */
+export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
+  const others = files.filter(({ inUserHome }) => !inUserHome);
+  const withContent = (hash: string) => others.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
+  return [
+    localPathsShell(root),
+    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machine} ] || { echo "this is another machine" >&2; exit 3; }`,
+    destroyShell,
+    ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
+    ...[...new Set(others.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${withContent(hash)}`),
+    "exit 0",
+  ].join("\n");
+}
+
+/** Paths a command line names at most: an administrator pastes it. */
+const perCommand = 40;
+
+const chunks = (paths: readonly string[]): string[][] => inChunks(paths, perCommand);
+
+const shredFound = "-exec shred -u -- {} +";
+
+/** The command for a user's file first checks that the file has not become a link. */
+export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
+  ...chunks(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
+    (paths) => sh`shred -u -- ${paths}`,
+  ),
+  ...files
+    .filter(({ inUserHome }) => inUserHome)
+    .map(({ path }) => `${sh`[ "$(readlink -e ${path})" = ${path} ] && find ${path} -type f -links 1`} ${shredFound}`),
+];
+
+function commandsFor(found: readonly FoundCredential[], handling: CredentialHandling): string[] {
+  const items = found.filter((item) => item.handling === handling);
+  const folders = items.filter(({ files }) => files !== undefined).map(({ path, realPath = path }) => realPath);
+  return [
+    ...shredFileCommands(items.filter(({ files }) => files === undefined)),
+    ...folders.map((folder) => `find ${quote(folder)} -xdev -type f ${shredFound}`),
+  ];
+}
+
+/** Commands to paste as root on the host, for the items whose handling is `destroy`. */
+export const shredCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "destroy");
+
+/** The same for the backups and etcd's data on the host's own disks. */
+export const wipeCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "wipe");
+
+/** Quoted but for its asterisks. */
+const quoteGlob = (glob: string): string =>
+  glob
+    .split("*")
+    .map((piece) => (piece === "" ? "" : quote(piece)))
+    .join("*");
+
+/** Commands for a host that could not be checked, backups last. Its mounts are unknown, so find checks each file's. */
+export function uncheckedShredCommands(table: readonly Credential[]): string[] {
+  const certain = table.filter(({ review, content }) => review === undefined && content === undefined);
+  const onLocalDisk = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
+  return [certain.filter(({ lastUndo }) => !lastUndo), certain.filter(({ lastUndo }) => lastUndo)]
+    .flatMap((some) => chunks(some.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
+    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${onLocalDisk} ${shredFound}`);
+}
+
+const conditions = {
+  secret: "those that hold a cloud key or a password",
+  kubeconfig: "kubeconfigs that open only this cluster",
+  key: "private keys",
+} as const;
+
+/** What a plan shows: everything that destroying the table's credentials may touch. */
+export function plannedShredCommands(table: readonly Credential[]): string[] {
+  const certain = table.filter(({ content }) => content === undefined);
+  const conditional = table.flatMap(({ files = [], searched = [], content }) => {
+    if (content === undefined) return [];
+    const paths = [...files, ...searched.map((folder) => `${folder}/**`)];
+    const homes = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
+    return `shred -u -- ${paths.join(" ")}   # only ${conditions[content]}${homes}`;
+  });
+  return [
+    `shred -u -- ${certain.flatMap(({ files = [] }) => files).join(" ")}`,
+    ...certain.flatMap(({ folders = [] }) => folders).map((folder) => `find ${folder} -xdev -type f ${shredFound}`),
+    ...conditional,
+  ];
+}

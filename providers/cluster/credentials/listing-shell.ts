@@ -1,0 +1,170 @@
+/** The shell code that lists a host's credentials. It prints paths, hashes, subjects and dates; never a secret. */
+import { quote, sh } from "../../formats/text/quote.ts";
+import { volumeFolderName } from "../paths.ts";
+import { kubeconfigShell } from "./kubeconfig-shell.ts";
+import { homesShell, localPathsShell } from "./local-paths-shell.ts";
+import { largestSearchedFile, searchedContents } from "./paths.ts";
+import type { Credential } from "./table.ts";
+
+/** The limits of a listing. Reaching any of them but the depth prints `cut`. */
+export const listingLimits = { seconds: 90, items: 1000, homes: 2000, filesPerFolder: 20_000, hits: 100, depth: 6 };
+
+/** Pods' volumes, containers, and folders of software, which come with test keys. */
+const unsearchedNames = [
+  ...[volumeFolderName, "containers", ".git", ".cache", "examples", "testdata"],
+  ...["node_modules", "site-packages", "dist-packages", "vendor", "gems"],
+];
+
+const secretSetting = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
+const kubeconfigSecret = `(client-key-data|token|password)["']? *: *["']?[^"'[:space:]]`;
+
+/** `describe PATH KIND` prints the subject and expiry date of the file's certificate, and whether it has a token. */
+const describeShell = String.raw`certificate() { timeout 5 openssl x509 -noout -subject -enddate -nameopt RFC2253 | head -c 2000 | head -n 2; }
+embedded() { content "$1" | grep -aoE 'client-certificate-data["'"'"']?: *["'"'"']?[A-Za-z0-9+/=]+' | head -n 1 | grep -aoE '[A-Za-z0-9+/=]+$' | base64 -d | certificate; }
+named() { n=$(content "$1" | grep -aoE 'client-certificate["'"'"']?: *[^ ,}]+' | head -n 1 | sed "s/.*: *//; s/[\"']//g")
+  case $n in "") ;; /*) content "$n" | certificate ;; *) content "${"${1%/*}"}/$n" | certificate ;; esac; }
+describe() { case $2:$1 in
+    kubeconfig:* | *.kubeconfig) c=$(embedded "$1"); [ -n "$c" ] || c=$(named "$1"); printf '%s\n' "$c"
+      content "$1" | grep -aqE '(^|[ {,])["'"'"']?token["'"'"']?: *[^ ]' && echo token ;;
+    *.key) content "${"${1%.key}"}.crt" | certificate ;;
+    *.pem) content "$1" | certificate ;;
+  esac; }`;
+
+/**
+ * `files_in FOLDER OPTION…` prints `./path` for each file, `foreign PATH` for each mount that is not local, and `cut`.
+ * find would stat such a mount even to prune it, so the folders above it are read by the shell.
+ */
+const walkShell = String.raw`in_time() { left=$((stop - $(date +%s))); [ $left -gt 0 ] || { echo cut; return 1; }; }
+files_in() ( below=$1; shift; in_time || exit
+  case $foreign in
+    *"$nl$below/"*) set +f
+      for entry in ".$below"/* ".$below"/.*; do entry=${"${entry#.}"}
+        case ${"${entry##*/}"} in . | .. | ${volumeFolderName}) continue ;; esac
+        if is_foreign "$entry"; then printf 'foreign %s\n' "$entry"; else files_in "$entry" "$@"; fi
+      done ;;
+    *) { timeout $left find ".$below" "$@" -type f -print0; [ $? -lt 124 ] || printf 'cut\0'; } | tr '\n\0' '\001\n' ;;
+  esac )
+walk() { list=$(files_in "$@" | awk 'NR > ${listingLimits.filesPerFolder} { print "cut"; exit } { print (/[\001-\037\177]/ ? "cut" : $0) }'); }
+walked() { printf '%s\n' "$list" | grep -a '^\./'; }
+notices() { for notice in $(printf '%s\n' "$list" | grep -av '^\./' | sort -u); do
+  case $notice in cut) echo cut ;; *) [ -z "$1" ] || unchecked "$1" "${"${notice#foreign }"}" ;; esac; done; }`;
+
+/**
+ * `credential N PATH CONTENT` and `folder N PATH` print an item of the table's entry N. $uid is set within a home
+ * folder, where no link is followed, and $searching within the content search. The package's own environment file has
+ * USER:PASSWORD in a comment.
+ */
+const itemsShell = String.raw`unchecked() { printf 'file %s %s\nreview mount\n' "$1" "$2"; }
+reach() { resolve "$3"; case $? in 0) return 0 ;; 2) unchecked "$1" "$2" ;; esac; return 1; }
+is_listed() { case $listed in *"$nl$1$nl"*) return 0 ;; esac
+  for taken in $folders; do case $1 in "$taken"/*) return 0 ;; esac; done; return 1; }
+credential() {
+  case $2 in *[[:cntrl:]]*) echo cut; return 1 ;; esac
+  reach "$1" "$2" "$2" && [ -f ".$real" ] || return
+  [ -z "$uid" ] || [ "$real" = "$2" ] || linked=yes
+  [ -n "$linked" ] || ! is_listed "$real" || return
+  [ $count -lt ${listingLimits.items} ] && in_time || { echo cut; return 1; }
+  why=
+  case $3 in
+    secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(secretSetting)} || return ;;
+    kubeconfig) [ -s ".$real" ] || return
+      [ -z "$searching" ] || content "$real" | grep -aqE ${quote(kubeconfigSecret)} || return
+      why=$(clusters_of "$real")
+      case $searching:$why in yes:none | yes:other) return 1 ;; *:own) why= ;; esac ;;
+  esac
+  count=$((count + 1))
+  printf 'file %s %s\n' "$1" "$2"
+  [ "$real" = "$2" ] || printf 'real %s\n' "$real"
+  [ -z "$linked" ] || { echo "review link"; return 0; }
+  listed=$listed$real$nl
+  case $uid in "" | 0) ;; *) echo user; [ "$(stat -c %h -- ".$real")" = 1 ] || why=hardlink ;; esac
+  [ -z "$why" ] || echo "review $why"
+  if [ -z "$hashing" ]; then describe "$real" "$3"
+  elif [ -z "$why" ]; then echo "sha256 $(timeout 60 sha256sum -- ".$real" | cut -c 1-64)"; fi
+  return 0; }
+folder() { reach "$1" "$2" "$2/." && [ -d ".$real" ] || return
+  walk "$real" -xdev -name ${volumeFolderName} -prune -o
+  printf 'folder %s %s %s\n' "$1" "$(walked | grep -ac .)" "$2"
+  [ "$real" = "$2" ] || printf 'real %s\n' "$real"
+  if [ -n "$linked" ]; then echo "review link"
+  else folders=$folders$nl$real; [ -z "$hashing" ] || walked | timeout 60 xargs -rd '\n' sha256sum -- | sed 's/^/held /'; fi
+  notices "$1"; }
+matches() { reach "$2" "$3" "$3/." || return
+  case $4 in *"*"*) ;; *) "$1" "$2" "$3/$4" "$5"; return ;; esac
+  set +f; for match in ".$real"/* ".$real"/.*; do set -f
+    # shellcheck disable=SC2254
+    case ${"${match##*/}"} in $4) "$1" "$2" "$3/${"${match##*/}"}" "$5" ;; esac
+  done; }`;
+
+/** `in_homes N COMMAND` runs the command for each local home folder, with $home and $uid set. */
+const inHomesShell = String.raw`accounts=$(homes | awk 'NR > ${listingLimits.homes} { print "cut"; exit } 1')
+in_homes() { visited=$nl
+  for account in $accounts; do
+    [ "$account" != cut ] || { echo cut; break; }
+    uid=${"${account%%:*}"}; home=${"${account#*:}"}
+    reach "$1" "$home" "$home/." && [ -n "$real" ] && [ -d ".$real" ] || continue
+    [ -n "$linked" ] || home=$real
+    case $visited in *"$nl$home$nl"*) continue ;; esac
+    visited=$visited$home$nl; "$2"
+  done; uid=; }`;
+
+const pruned = unsearchedNames.map((name) => sh`-name ${name}`).join(" -o ");
+
+/** `search N FOLDER CONTENT EXPRESSION REPORTED`: with REPORTED, a mount that is skipped is an item of entry N. */
+const searchShell = String.raw`search() {
+  if [ -n "$5" ]; then reach "$1" "$2" "$2/."; else resolve "$2/."; fi && [ -z "$linked" ] && [ -n "$real" ] || return
+  top=$real
+  walk "$top" -maxdepth ${listingLimits.depth} \( ${pruned} \) -prune -o -size -${largestSearchedFile + 1}c
+  notices "${"${5:+$1}"}"
+  in_time || return
+  searching=yes
+  for hit in $(walked | timeout $left xargs -rd '\n' grep -D skip -alsE -e "$4" --; [ $? -lt 124 ] || echo cut); do
+    [ "$hit" != cut ] || { echo cut; break; }
+    ! is_listed "${"${hit#.}"}" || continue
+    [ $hits -lt ${listingLimits.hits} ] && in_time || { echo cut; break; }
+    ! credential "$1" "$2${'${hit#".$top"}'}" "$3" || hits=$((hits + 1))
+  done; searching=; }
+is_person() { [ "$uid" = 0 ] || { [ "$uid" -ge 1000 ] && [ "$uid" != 65534 ]; }; }`;
+
+function listedByName({ files = [], folders = [], content }: Credential, n: number): string[] {
+  const matches = (action: string, glob: string): string => {
+    const folder = glob.slice(0, glob.lastIndexOf("/"));
+    const where = folder.startsWith("~") ? `"$home"${quote(folder.slice(1))}` : quote(folder);
+    return `matches ${action} ${n} ${where} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
+  };
+  const inHomes = files.filter((glob) => glob.startsWith("~")).map((glob) => matches("credential", glob));
+  return [
+    ...files.filter((glob) => !glob.startsWith("~")).map((glob) => matches("credential", glob)),
+    ...(inHomes.length === 0 ? [] : [`visit() { ${inHomes.join("; ")}; }; in_homes ${n} visit`]),
+    ...folders.map((glob) => (glob.includes("*") ? matches("folder", glob) : sh`folder ${n} ${glob}`)),
+  ];
+}
+
+function listedByContent({ searched = [], content, review }: Credential, n: number): string[] {
+  if (content === undefined || content === "secret") return [];
+  const what = sh`${content} ${searchedContents[content]} ${review === undefined ? "yes" : ""}`;
+  return searched.map((folder) =>
+    folder === "~"
+      ? `visit() { ! is_person || search ${n} "$home" ${what}; }; in_homes ${n} visit`
+      : `${sh`search ${n} ${folder}`} ${what}`,
+  );
+}
+
+/**
+ * Defines `list`, whose lines `credentialFacts` and `hashedFiles` read.
+ * @param options.hashing print the hashes of files in place of their certificates
+ * @param options.root put in front of every path; for tests
+ */
+export const listingShell = (table: readonly Credential[], options: { hashing: boolean; root: string }): string =>
+  [
+    "list() { exec 2>/dev/null",
+    localPathsShell(options.root),
+    sh`hashing=${options.hashing ? "yes" : ""}; stop=$(($(date +%s) + ${listingLimits.seconds}))
+count=0; hits=0; listed=$nl; folders=; uid=; searching=
+content() ( resolve "$1" && [ -f ".$real" ] && timeout 5 head -c 1048576 -- ".$real" )`,
+    ...[homesShell, kubeconfigShell, describeShell, walkShell, itemsShell, inHomesShell, searchShell],
+    "command -v openssl >/dev/null && echo openssl",
+    ...table.flatMap(listedByName),
+    ...table.flatMap(listedByContent),
+    "echo end; }",
+  ].join("\n");

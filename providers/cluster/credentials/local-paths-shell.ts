@@ -1,0 +1,41 @@
+/** Shell functions that decide from the mount table whether a path is local, before anything touches the path. */
+import { sh } from "../../formats/text/quote.ts";
+
+/** Every other type may be shared with other hosts, may hang, or may be mounted on demand. */
+const localFileSystems = "ext2 ext3 ext4 xfs btrfs zfs f2fs jfs reiserfs vfat tmpfs ramfs rootfs overlay".split(" ");
+
+/**
+ * Enters the root folder, so that a path is used as `.$path`. Lists are split at newlines only, and globs are off.
+ * Exits if the mount table cannot be read. Of several mounts on one folder, the last counts.
+ *
+ * `resolve PATH` follows the path name by name, and sets $real. Its status is 1 if nothing is there, and 2 if the path
+ * leads to a file system that is not local. It sets $linked if the file itself is a link, or if a link on the way
+ * belongs to another user. A folder's path must end in `/.`.
+ * @param root put in front of every path; for tests
+ */
+export const localPathsShell = (root: string): string => String.raw`${sh`root=${root}; cd ${`${root}/`} || exit 1`}
+nl='
+'
+IFS=$nl; set -f; me=$(id -u)
+foreign=$(awk '{ sub(/\\040\(deleted\)$/, "", $2); type[$2] = $3 }
+  END { if (!("/" in type)) exit 1; for (at in type) if (type[at] !~ /^(${localFileSystems.join("|")})$/) print at }' proc/mounts) ||
+  { echo "the mount table cannot be read" >&2; exit 1; }
+foreign=$nl$(printf %b "$(printf %s "$foreign" | sed 's/\\/\\0/g')")$nl
+is_foreign() { case $foreign in *"$nl$1$nl"*) return 0 ;; esac; return 1; }
+resolve() { real=; rest=$1/; hops=0; linked=
+  ! is_foreign / || return 2
+  while [ -n "$rest" ]; do
+    name=${"${rest%%/*}"}; rest=${"${rest#*/}"}
+    case $name in "" | .) continue ;; ..) real=${"${real%/*}"}; continue ;; *[[:cntrl:]]*) return 1 ;; esac
+    ! is_foreign "$real/$name" || return 2
+    if [ ! -L ".$real/$name" ]; then real=$real/$name; [ -e ".$real" ] || return 1; continue; fi
+    [ -n "$rest" ] && [ "$(stat -c %u -- ".$real/$name")" = "$me" ] || linked=yes
+    hops=$((hops + 1)); [ $hops -le 20 ] && target=$(readlink -- ".$real/$name") || return 1
+    case $target in /*) real=; target=${'${target#"$root"}'} ;; esac
+    rest=$target/$rest
+  done; }`;
+
+/** `homes` prints `uid:folder` for root and each account in /etc/passwd. Some daemons have / or /proc as their home. */
+export const homesShell = String.raw`homes() { echo 0:/root
+  ! resolve /etc/passwd || tr -d '\r' <".$real" | awk -F: '{ sub(/[\/ \t]+$/, "", $6) }
+    $1 !~ /^[ \t]*#/ && $3 ~ /^[0-9]+$/ && $6 ~ /^\// && $6 !~ /^\/(proc|sys|dev)(\/|$)/ { print $3 ":" $6 }'; }`;

@@ -1,0 +1,274 @@
+/** The credentials that stay on a retired master. A test compares this table with docs/rotate.md. */
+import { signerFolders } from "../paths.ts";
+
+/** What makes a credential worthless; the headings of docs/rotate.md. */
+export type Rotation =
+  | "OpenShift's CA"
+  | "The masters' certificates"
+  | "etcd's CA"
+  | "The service accounts' key"
+  | "The bootstrap token"
+  | "Logging and the service catalog"
+  | "The encryption key"
+  | "Passwords and other logins"
+  | "All of it";
+
+export interface Credential {
+  /** One phrase for people: whose it is and what it opens. */
+  readonly what: string;
+  readonly rotation: Rotation;
+  /**
+   * Files, absolute or below `~`, which is every home folder. The last name may have `*`, which also matches a leading
+   * dot. The first entry of the table that a file fits counts.
+   */
+  readonly files?: readonly string[];
+  /** Folders, counted as a whole. The last name may have `*`. */
+  readonly folders?: readonly string[];
+  /** Folders that are searched for files with the `content`. */
+  readonly searched?: readonly string[];
+  /** What a file must hold to count. A `secret` is a cloud key or a password in an environment file. */
+  readonly content?: "secret" | "kubeconfig" | "key";
+  /** Kept on purpose for a while: destroyed last, and only when nobody needs the way back. */
+  readonly lastUndo?: true;
+  /** Why only a person can decide to destroy it. */
+  readonly review?: string;
+}
+
+/** `destroy`: it can be shredded. `review`: a person decides. `wipe`: it goes when the host's disks are wiped. */
+export type CredentialHandling = "destroy" | "review" | "wipe";
+
+const clusterFolders = ["/etc/origin", "/etc/etcd"];
+const workFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
+
+/** Kubernetes 1.11 cannot revoke client certificates: the API accepts whatever its CA signed, until it expires. */
+export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
+  {
+    what: "cluster administrator, may do everything",
+    rotation: "OpenShift's CA",
+    files: [
+      "/etc/origin/master/admin.kubeconfig",
+      "/etc/origin/master/admin.key",
+      "/etc/origin/master/openshift-master.kubeconfig",
+      "/etc/origin/master/openshift-master.key",
+    ],
+    folders: ["/etc/origin/generated-configs"],
+  },
+  {
+    what: "a user's kubeconfig, often the cluster administrator's",
+    rotation: "OpenShift's CA",
+    files: ["~/.kube/config*"],
+    content: "kubeconfig",
+  },
+  {
+    what: "key of OpenShift's CA, signs cluster administrators",
+    rotation: "OpenShift's CA",
+    files: ["/etc/origin/master/ca.key", "/etc/origin/master/legacy-ca/*-ca.key"],
+  },
+  {
+    what: "the API's client at every kubelet, enters every pod",
+    rotation: "OpenShift's CA",
+    files: ["/etc/origin/master/master.kubelet-client.key"],
+  },
+  {
+    what: "front proxy, speaks to the API as any user",
+    rotation: "The masters' certificates",
+    files: [
+      "/etc/origin/master/master.proxy-client.key",
+      "/etc/origin/master/front-proxy-ca.key",
+      "/etc/origin/master/aggregator-front-proxy.key",
+      "/etc/origin/master/aggregator-front-proxy.kubeconfig",
+    ],
+  },
+  {
+    what: "signs tokens of every service account",
+    rotation: "The service accounts' key",
+    files: ["/etc/origin/master/serviceaccounts.private.key"],
+  },
+  {
+    what: "signs certificates of every Service",
+    rotation: "OpenShift's CA",
+    files: ["/etc/origin/master/service-signer.key"],
+  },
+  {
+    what: "etcd client or member, reads and writes every Secret",
+    rotation: "etcd's CA",
+    files: [
+      "/etc/etcd/peer.key",
+      "/etc/etcd/server.key",
+      "/etc/origin/master/master.etcd-client.key",
+      "/etc/origin/node/flannel.etcd-client.key",
+    ],
+    folders: ["/etc/etcd/generated_certs", "/etc/origin/master/etc/etcd/generated_certs"],
+  },
+  {
+    what: "key of etcd's CA, signs members and clients",
+    rotation: "etcd's CA",
+    files: ["/etc/etcd/ca/ca.key", "/etc/origin/master/etc/etcd/ca/ca.key"],
+  },
+  {
+    what: "copies of etcd's keys and CA",
+    rotation: "etcd's CA",
+    files: ["/etc/etcd/*.tgz"],
+    folders: ["/etc/etcd/ca.before-*", "/etc/etcd/generated_certs.before-*"],
+  },
+  {
+    what: "asks for certificates of nodes; on a master often a copy of admin.kubeconfig",
+    rotation: "The bootstrap token",
+    files: ["/etc/origin/node/bootstrap.kubeconfig", "/etc/origin/master/bootstrap.kubeconfig"],
+  },
+  {
+    what: "the node itself, may register again and read what its pods may",
+    rotation: "OpenShift's CA",
+    files: ["/etc/origin/node/*.kubeconfig", "/etc/origin/node/*.key", "/etc/origin/node/certificates/*.pem"],
+  },
+  {
+    what: "other keys of a master, stand for its servers (API, registry, router)",
+    rotation: "The masters' certificates",
+    files: ["/etc/origin/master/*.key"],
+    folders: ["/etc/origin/master/named_certificates"],
+  },
+  {
+    what: "CAs of logging and the service catalog, sign their clients and servers",
+    rotation: "Logging and the service catalog",
+    folders: signerFolders,
+  },
+  {
+    what: "encryption configuration, decrypts the Secrets in etcd's data",
+    rotation: "The encryption key",
+    files: ["/etc/origin/master/*encryption-config*"],
+  },
+  {
+    what: "passwords and session keys of the logins, clouds and registries",
+    rotation: "Passwords and other logins",
+    files: [
+      "/etc/origin/master/master-config.yaml",
+      "/etc/origin/master/htpasswd",
+      "/etc/origin/htpasswd",
+      "/etc/origin/master/session-secrets.yaml",
+      "/etc/origin/cloudprovider/*",
+      "/var/lib/origin/.docker/config.json",
+      "/root/.docker/config.json",
+    ],
+  },
+  {
+    what: "copies of password files, left by editors, playbooks and earlier runs",
+    rotation: "Passwords and other logins",
+    files: [
+      "/etc/origin/master/*master-config*",
+      "/etc/origin/master/*htpasswd*",
+      "/etc/origin/master/*session-secrets*",
+    ],
+  },
+  {
+    what: "environment file with a cloud key or a proxy password",
+    rotation: "Passwords and other logins",
+    files: ["/etc/origin/master/*master.env*", "/etc/sysconfig/*-node*", "/etc/sysconfig/*-master*"],
+    content: "secret",
+  },
+  {
+    what: "container runtime's environment file with a proxy password",
+    rotation: "Passwords and other logins",
+    files: ["/etc/sysconfig/docker*", "/etc/sysconfig/crio*"],
+    content: "secret",
+    review: "the container runtime still needs the file's other settings",
+  },
+  {
+    what: "ssh key, opens whatever trusts it",
+    rotation: "Passwords and other logins",
+    files: ["~/.ssh/id_dsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519", "~/.ssh/id_rsa"],
+    review: "it may open hosts outside this cluster",
+  },
+  {
+    what: "openshift-ansible's backups of certificates and keys",
+    rotation: "OpenShift's CA",
+    files: ["/etc/origin/*-backup-*.tgz"],
+  },
+  {
+    what: "backups: all of the above, and all of etcd",
+    rotation: "All of it",
+    folders: [`${backupDirectory.replace(/\/+$/, "")}/${host}`],
+    lastUndo: true,
+  },
+  {
+    what: "etcd's data as it was, every Secret in it",
+    rotation: "All of it",
+    folders: ["/var/lib/etcd"],
+    lastUndo: true,
+  },
+  {
+    what: "other kubeconfig in the cluster's folders",
+    rotation: "OpenShift's CA",
+    searched: clusterFolders,
+    content: "kubeconfig",
+  },
+  {
+    what: "other private key in the cluster's folders",
+    rotation: "All of it",
+    searched: clusterFolders,
+    content: "key",
+  },
+  {
+    what: "kubeconfig outside the cluster's folders",
+    rotation: "OpenShift's CA",
+    searched: workFolders,
+    content: "kubeconfig",
+    review: "it is outside the folders that a backup holds",
+  },
+  {
+    what: "unknown private key",
+    rotation: "Passwords and other logins",
+    searched: workFolders,
+    content: "key",
+    review: "it is not known what the key opens",
+  },
+];
+
+/** As what a host leaves. Of a `staying master` only the member does, and it keeps its credentials. */
+export type RetiredAs = "master" | "etcd" | "node" | "staying master";
+
+/** What only a master or a member of etcd has. */
+const controlPlanePaths = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
+
+/** Of a host of etcd, only etcd's files and the backups count: the others belong to what it is besides. */
+export function credentialsOf(host: string, backupDirectory: string, as: RetiredAs = "master"): readonly Credential[] {
+  if (as === "staying master") return [];
+  const table = credentialTable(host, backupDirectory);
+  if (as === "master") return table;
+  const isOwn = (path: string): boolean =>
+    as === "node" ? !controlPlanePaths.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
+  return table
+    .filter(({ lastUndo }) => as === "etcd" || !lastUndo)
+    .map(({ files = [], folders = [], searched = [], ...credential }) => ({
+      ...credential,
+      files: files.filter(isOwn),
+      folders: credential.lastUndo ? folders : folders.filter(isOwn),
+      searched: searched.filter(isOwn),
+    }))
+    .filter(({ files, folders, searched }) => files.length + folders.length + searched.length > 0);
+}
+
+/** What `credentials: destroy` may destroy: neither the last way back, nor what a person must decide on. */
+export const destroyableCredentials = (host: string, backupDirectory: string, as?: RetiredAs): readonly Credential[] =>
+  credentialsOf(host, backupDirectory, as).filter(
+    (credential) => credential.lastUndo !== true && credential.review === undefined,
+  );
+
+/** How to make copied credentials worthless, in short; docs/rotate.md has the details. */
+export const rotationAdvice: Readonly<Record<Rotation, string>> = {
+  "OpenShift's CA":
+    "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",
+  "The masters' certificates": "ansible-playbook playbooks/redeploy-certificates.yml",
+  "etcd's CA":
+    "ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml",
+  "The service accounts' key":
+    "no playbook: one new pair by `oc adm ca create-key-pair`, copied to every master, every token Secret deleted, every pod restarted",
+  "The bootstrap token":
+    "oc delete the node-bootstrapper-token Secrets in openshift-infra, then a new bootstrap.kubeconfig for the nodes",
+  "Logging and the service catalog":
+    "move /etc/origin/logging and /etc/origin/service-catalog away on the first master, then ansible-playbook playbooks/openshift-logging/redeploy-certificates.yml and playbooks/openshift-service-catalog/redeploy-certificates.yml",
+  "The encryption key":
+    "no playbook: a new key in encryption-config.yaml on every master, then every Secret written again",
+  "Passwords and other logins":
+    "change each where it is kept: LDAP bind password, htpasswd, cloud, proxy, registry, named certificates at their own CA, authorized_keys",
+  "All of it": "each of the others, and every Secret of the cluster's applications",
+};

@@ -1,0 +1,65 @@
+/** The scripts that save etcd's data, v3 and v2, on a member's host. They leave nothing in /var/lib/etcd. */
+import type { BackupPlace } from "../../formats/backup-names.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { beginShell, countsShell, hashShell, packShell } from "../archive/shell.ts";
+import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
+
+/** The pod's only writable folder that the host sees too. It counts against etcd's disk. */
+const dataDirectory = "/var/lib/etcd";
+
+export interface SnapshotSource {
+  readonly via: EtcdctlVia;
+  readonly pod?: string | undefined;
+  /** Exactly one, `https://ip:2379`. */
+  readonly endpoint: string;
+  readonly run: string;
+}
+
+/** Removes what a killed run left there over an hour ago; anything newer may be in use. Then checks for room. */
+const clearOld = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
+need=$(du -skx -- ${dataDirectory}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${dataDirectory}/member"
+room ${dataDirectory} "$need"; room "$folder" "$need"`;
+
+/**
+ * Saves the snapshot, asks for its status while the container can still see it, then moves it out of etcd's folder. The
+ * temporary file is made beforehand: a container has its own umask, and old etcdctls make it readable for all.
+ */
+export function snapshotScript(place: BackupPlace, source: SnapshotSource): string {
+  const scratch = `${dataDirectory}/openshift-masters-${source.run}.db`;
+  const save = etcdctlCommand(source.via, 3, ["snapshot", "save", scratch], source);
+  const status = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", scratch], { pod: source.pod });
+  return [
+    beginShell(place, [scratch, `${scratch}.part`]),
+    clearOld,
+    sh`: >${scratch}.part`,
+    `${save} >"$work/said" 2>&1; code=$?`,
+    sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${scratch} ] && [ ! -L ${scratch} ] || {
+  tail -n 6 "$work/said" >&2; die "etcdctl (exit $code) did not say that the snapshot is saved, or it is not there"; }`,
+    `status=$(${status} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "snapshot status did not take it for a snapshot"; }`,
+    sh`mv -fT -- ${scratch} "$part" || die "the snapshot cannot be moved out of ${dataDirectory}"`,
+    hashShell,
+    String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
+  ].join("\n");
+}
+
+/**
+ * v2 `backup` rewrites the ids, so that etcd starts from it as a new cluster of one. etcd 3.2 writes only the v2 part:
+ * to start from it, the database of a snapshot that is not older must be put beside it.
+ */
+export function v2BackupScript(place: BackupPlace, source: Omit<SnapshotSource, "endpoint">): string {
+  const scratch = `${dataDirectory}/openshift-masters-${source.run}-v2`;
+  const args = ["backup", "--data-dir", dataDirectory, "--backup-dir", scratch];
+  const backup = etcdctlCommand(source.via, 2, args, { pod: source.pod });
+  return [
+    beginShell(place, [scratch]),
+    packShell,
+    clearOld,
+    sh`mkdir -- ${scratch} || die "${scratch} cannot be made"`,
+    `{ ${backup}; echo "exit $?"; } 2>&1 | tail -n 6 >"$work/backup"`,
+    sh`grep -qx 'exit 0' "$work/backup" && [ -d ${scratch}/member/snap ] && [ -n "$(find ${scratch}/member/wal -name '*.wal' -size +0)" ] || {
+  cat "$work/backup" >&2; die "etcdctl backup left no member folder with a log"; }
+pack -C ${scratch} member`,
+    hashShell,
+    countsShell,
+  ].join("\n");
+}

@@ -1,0 +1,85 @@
+/**
+ * Restarts flanneld alone. Its unit is `RequiredBy=docker.service`, so a plain restart takes docker and every container
+ * along; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
+ * Restart=on-failure would (service_enter_restart), so retries are off meanwhile.
+ */
+import { escapeControls, lastLines, quote } from "../formats/text/quote.ts";
+import { atScriptEnd } from "../formats/text/signals.ts";
+import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
+import { answerParts, partUtf8, scriptInParts } from "./host/framed-output.ts";
+
+/** What is run, for people too. */
+export const restartAloneCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
+
+/** Seconds: 30 to stop, 60 to start, 30 to stop a start that hangs, and systemd's own time. */
+export const restartAloneSeconds = 150;
+
+/** Restarts flanneld, and says what it and the units that require it were before and after. */
+export const restartAloneScript = (units: readonly string[]): string =>
+  scriptInParts(`drop=/run/systemd/system/flanneld.service.d
+once() { mkdir -p $drop && printf '[Service]\\nRestart=no\\nTimeoutStartSec=60\\nTimeoutStopSec=15\\n' >$drop/zz-once.conf && systemctl daemon-reload; }
+as_before() { rm -f $drop/zz-once.conf; rmdir $drop 2>/dev/null; systemctl daemon-reload; }
+units() { systemctl show -p Id -p ActiveState -p MainPID -p ActiveEnterTimestampMonotonic flanneld.service ${units.map(quote).join(" ")}; }
+subnet() { sed -n 's/^FLANNEL_SUBNET=//p' /run/flannel/subnet.env 2>/dev/null; }
+${atScriptEnd("as_before")}
+part before units
+part subnet:before subnet
+part once once
+case $(systemctl show -p Restart flanneld.service) in
+  Restart=no) checked restart ${restartAloneCommand} ;;
+esac
+part after units
+part subnet:after subnet`);
+
+/** The result of a restart. Both fields undefined: flanneld was restarted, and nothing else. */
+export interface RestartVerdict {
+  /** flanneld does not run, or was not restarted; everything else runs on. */
+  readonly failed?: string;
+  /** The containers of the host were hit: the next host must not be. */
+  readonly harm?: string;
+}
+
+/** Judges the answer of `restartAloneScript`. */
+export function judgeRestart(stdout: string, units: readonly string[]): RestartVerdict {
+  const parts = answerParts(stdout);
+  const text = (name: string) => partUtf8(parts.get(name));
+  const [before, after] = [unitStates(text("before")), unitStates(text("after"))];
+  const untold = units.filter((unit) => !before.has(unit) || !after.has(unit));
+  if (untold.length > 0)
+    return {
+      harm: `flanneld was restarted alone, and the host does not tell whether ${untold.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
+    };
+  const hasChanged = (unit: string) => !hasSameProperties(before.get(unit), after.get(unit));
+  const hit = units.filter(hasChanged);
+  if (hit.length > 0)
+    return {
+      harm: `${hit.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${hit.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
+    };
+  const [had, has] = [text("subnet:before").trim(), text("subnet:after").trim()];
+  if (had !== "" && has !== "" && had !== has)
+    return {
+      harm: `flannel gave the host another subnet, ${escapeControls(has)} for ${escapeControls(had)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
+    };
+  const restart = parts.get("restart");
+  const tailOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
+  if (restart === undefined)
+    return { failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${tailOf("once")})` };
+  const state = after.get("flanneld.service")?.get("ActiveState") ?? "unknown";
+  if (restart.state === 0 && hasChanged("flanneld.service") && state === "active") return {};
+  return {
+    failed: `flanneld did not come back (${escapeControls(state)}; ${tailOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
+  };
+}
+
+/** Unit → its properties. An empty line separates the units. */
+const unitStates = (shown: string): ReadonlyMap<string, UnitProperties> =>
+  new Map(
+    shown.split(/\n{2,}/).flatMap((block) => {
+      const properties = parseUnitProperties(block.trim());
+      const id = properties.get("Id");
+      return id === undefined ? [] : [[id, properties] as const];
+    }),
+  );
+
+const hasSameProperties = (a: UnitProperties = new Map(), b: UnitProperties = new Map()): boolean =>
+  a.size === b.size && [...a].every(([name, value]) => b.get(name) === value);

@@ -1,0 +1,169 @@
+/** What is run on a load balancer, each in one command: drain and wait, reload, prove. */
+import { maskLine } from "../../formats/text/mask.ts";
+import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
+import { readinessShell } from "../host/probe.ts";
+import { askSocketShell, portOfApi, startTimeShell } from "./probe.ts";
+import { type PoolServer, backendOf } from "./server-state.ts";
+import { sharedAddressShell } from "./standby.ts";
+
+/** What the statistics must show of a server. */
+export interface ExpectedServer {
+  readonly server: PoolServer;
+  readonly be: "up" | "out" | "gone";
+}
+
+/** Exit codes of the scripts that change something, besides 0. */
+export const balancerExitCodes = { refused: 87, reload: 88, unproved: 89 } as const;
+
+const serverOfBackend = ({ section, server }: PoolServer): string => `${backendOf(section)}/${server}`;
+
+/** `tell COMMAND…` sends runtime commands. haproxy is silent on success; any answer ends the script. */
+const tellShell = (socket: string): string => `${askSocketShell}
+socket=${quote(socket)}
+tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(printf %s "$said" | tr -d '[:space:]')" ] && continue
+  undo; printf '%s\\n' "haproxy was told: $order; it said: $said" | head -n 5; exit ${balancerExitCodes.refused}; done; }
+undo() { :; }
+`;
+
+/** Sends commands through the runtime socket. */
+export const tellScript = (socket: string, commands: readonly string[]): string =>
+  `${tellShell(socket)}\n${sh`tell ${commands}`}\n`;
+
+export interface ServerDrain {
+  /** Empty if a reload took the servers out, and only their sessions are waited for. */
+  readonly socket: string;
+  /** `address:port` of the servers. */
+  readonly peers: readonly string[];
+  /** Runtime commands: `out` drains, `back` undoes that if one is refused, `then` follows the wait. */
+  readonly out: readonly string[];
+  readonly back: readonly string[];
+  readonly then: readonly string[];
+  /** How long their sessions are waited for. */
+  readonly seconds: number;
+  /** The wait also ends so many seconds after the last session that ended. */
+  readonly still: number;
+}
+
+/** `sessions` prints the number of connections to the servers, or `unknown`. */
+const sessionsShell = (peers: readonly string[]): string =>
+  peers.length === 0
+    ? "sessions() { echo unknown; }"
+    : `sessions() { out=$(ss -tn state established ${quote(`( ${peers.map((peer) => `dst ${peer}`).join(" or ")} )`)} 2>/dev/null) && printf '%s\\n' "$out" | awk 'END { print NR - 1 }' || echo unknown; }`;
+
+/**
+ * Prints `sessions N SECONDS` when the number changes, and every 10 s. The kernel's connections are counted: haproxy's
+ * statistics leave out the old process, which keeps its sessions after a reload.
+ */
+export const drainScript = (options: ServerDrain): string => `${tellShell(options.socket)}
+undo() { for again in ${options.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
+${options.out.length === 0 ? "" : sh`tell ${options.out}`}
+undo() { :; }
+${sessionsShell(options.peers)}
+begun=$(date +%s)
+end=$((begun + ${options.seconds})) told=0 last= least= fell=$begun
+while :; do
+  left=$(sessions)
+  now=$(date +%s)
+  if [ "$left" != "$last" ] || [ $((now - told)) -ge 10 ]; then echo "sessions $left $((now - begun))"; last=$left told=$now; fi
+  if [ "$left" = unknown ] || [ "$left" -lt "\${least:-999999}" ]; then least=\${left#unknown} fell=$now; fi
+  [ "$left" != 0 ] && [ "$now" -lt $end ] && [ $((now - fell)) -lt ${options.still} ] || break
+  sleep 1
+done
+${options.then.length === 0 ? "" : sh`tell ${options.then}`}
+`;
+
+/** Reloads, or restarts where haproxy cannot reload; a unit that is not running is started. */
+export function reloadScript(service: string, restart: boolean): string {
+  const unit = `${service}.service`;
+  return sh`how=restart
+case $(systemctl show -p ActiveState ${unit}) in
+  ActiveState=active|ActiveState=reloading) [ ${String(restart)} = true ] || [ "$(systemctl show -p CanReload ${unit})" != CanReload=yes ] || how=reload ;;
+esac
+# a start that failed may have used up systemd's patience
+[ $how = reload ] || systemctl reset-failed ${unit} 2>/dev/null || :
+said=$(timeout 60 systemctl "$how" ${unit} 2>&1) || { printf '%s\\n' "systemctl $how ${service}: $said"; journalctl -u ${unit} -n 5 --no-pager -o cat 2>/dev/null; exit ${balancerExitCodes.reload}; }
+`;
+}
+
+export interface BalancerProof {
+  readonly service: string;
+  /** `host:port` on which the API must answer through it. */
+  readonly api: string;
+  /** The load balancer's own address. */
+  readonly address: string;
+  /** The shared address that it binds and did not hold at the last look. */
+  readonly standbyFor?: string | undefined;
+  /** Empty: haproxy has no stats socket. */
+  readonly socket: string;
+  readonly wanted: readonly ExpectedServer[];
+  /** How long it may take. */
+  readonly seconds: number;
+  /** Runs first: what is to be proved. A reload must start a new process. */
+  readonly first: { readonly script: string; readonly reloads: boolean };
+}
+
+/**
+ * Finds the columns by their names. Until a server's first check has ended, haproxy shows it as UP with the check
+ * status `INI`: that does not count.
+ */
+const judgeStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
+  NF > 5 { k = $1 "/" $2; is[k] = $(at["status"]); by[k] = ("check_status" in at) ? $(at["check_status"]) : "" }
+  END { if (!("status" in at)) { print "its stats socket gives no statistics"; exit }
+    n = split(ENVIRON["WANTED"], want, " ")
+    for (i = 1; i < n; i += 2) { k = want[i + 1]; s = (k in is) ? is[k] : "not there"
+      if (want[i] == "gone") { if (k in is) print k " is still there" }
+      else if (want[i] == "out") { if (s !~ /^(MAINT|DRAIN)/) print k " is " s }
+      else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print k " is " s
+      else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
+
+/** A standby must listen at the shared address. The API is asked only if the address has moved to it meanwhile. */
+const standbyProof = ({ standbyFor, api }: BalancerProof): string =>
+  standbyFor === undefined
+    ? ""
+    : sharedAddressShell(portOfApi(api)) +
+      sh`  listens_at ${standbyFor} || { echo ${`nothing listens at ${standbyFor}, port ${portOfApi(api)}`}; return; }
+  if held_elsewhere ${standbyFor}; then return; fi
+`;
+
+/** Looks until everything is as wanted; when the time is over, it prints what is not. */
+export const proofScript = (options: BalancerProof): string => {
+  const unit = `${options.service}.service`;
+  const wanted = options.wanted.map(({ be, server }) => `${be} ${serverOfBackend(server)}`).join(" ");
+  return `${askSocketShell}${startTimeShell}${readinessShell("through", options.api, options.address)}
+begun=$(date +%s)
+${options.first.script}
+look() {
+  state=$(systemctl show -p ActiveState ${quote(unit)} | cut -d= -f2)
+  case $state in active|reloading) ;; *) echo "the unit is $state"; return ;; esac
+  ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)} | tail -n +2 | grep -q . || { echo "nothing listens on port ${portOfApi(options.api)}"; return; }
+${
+  options.first.reloads
+    ? `  main=$(systemctl show -p MainPID ${quote(unit)} | cut -d= -f2)
+  [ "$(born)" -ge $((begun - 1)) ] || { echo "no process was started by the reload"; return; }\n`
+    : ""
+}${
+    options.socket === ""
+      ? ""
+      : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
+  rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(wanted)} ${judgeStatsShell})
+  [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
+  }${standbyProof(options)}  answer=$(through)
+  case $answer in *"
+ok
+200") ;; *) printf '%s\\n' "the API through ${options.api} (/$(printf '%s' "$answer" | head -n 1)): HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
+}
+end=$(( $(date +%s) + ${options.seconds} ))
+while :; do
+  seen=$(look)
+  [ -n "$seen" ] || exit 0
+  [ "$(date +%s)" -lt $end ] || { printf '%s\\n' "$seen"; exit ${balancerExitCodes.unproved}; }
+  sleep 0.3
+done
+`;
+};
+
+/** What haproxy said, for people. */
+export const haproxyOutput = (output: string): string =>
+  lastLines(output, 8)
+    .map((line) => `  ${maskLine(escapeControls(line))}`)
+    .join("\n");

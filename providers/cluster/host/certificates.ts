@@ -1,0 +1,106 @@
+/** Queries the certificates on a host and in the cluster, and the requests that wait for approval. */
+import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
+import { clusterShell } from "../api/oc-environment.ts";
+import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
+import {
+  type CertificateSummary,
+  kubeletCertificatePaths,
+  onlyCertificatesShell,
+  summarizeCertificates,
+} from "../master/certificate-summary.ts";
+import { signerFolders } from "../paths.ts";
+import { type Unknown, partInBrief } from "./facts.ts";
+import { answerPartsInOrder, partUtf8, scriptInParts } from "./framed-output.ts";
+
+export interface StoredCertificate extends CertificateSummary {
+  /** A file's path, or a Secret's `namespace/name`. */
+  readonly path: string;
+}
+
+export interface CertificateList {
+  readonly certificates: readonly StoredCertificate[];
+}
+
+export interface PendingRequest {
+  readonly name: string;
+  readonly requestor: string;
+  /** ISO 8601. */
+  readonly created: string;
+}
+
+export interface PendingRequests {
+  readonly requests: readonly PendingRequest[];
+}
+
+const certificateGlobs = [
+  ...["master", "master/named_certificates", "node"].map((dir) => `/etc/origin/${dir}/*.crt`),
+  ...signerFolders.map((folder) => `${folder}/*.crt`),
+  ...Object.values(kubeletCertificatePaths),
+  "/etc/etcd/*.crt",
+  "/etc/etcd/ca/ca.crt",
+];
+const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
+
+/** Each part has a path on its first line. @param more further files, which the master's configuration refers to */
+export const hostCertificatesProbe = (more: readonly string[]): string =>
+  scriptInParts(`${onlyCertificatesShell}
+in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
+in_kubeconfig() { printf '%s\\n' "$1"; sed -n 's/^ *client-certificate-data: *//p' <"$1" | tr -d '\\r"' |
+  while read -r data; do printf %s "$data" | base64 -d | only_certificates; done; }
+for path in ${certificateGlobs.join(" ")} ${sh`${more}`}; do [ ! -f "$path" ] || part certificates in_file "$path"; done
+for path in ${embeddedCertificateGlobs.join(" ")}; do [ ! -f "$path" ] || part certificates in_kubeconfig "$path"; done
+value complete yes`);
+
+/** The Secrets that openshift-ansible creates and that nothing renews, with the key of the certificate in each. */
+const certificateSecrets = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
+
+export const secretCertificatesProbe = (): string =>
+  scriptInParts(`${clusterShell}
+${onlyCertificatesShell}
+in_secret() { data=$(o get secret "$1" -n default --ignore-not-found -o "$2") || return
+  printf 'default/%s\\n' "$1"; printf %s "$data" | base64 -d 2>/dev/null | only_certificates; }
+${Object.entries(certificateSecrets)
+  .map(
+    ([name, key]) => `checked certificates in_secret ${name} ${quote(`jsonpath={.data.${key.replace(".", "\\.")}}`)}`,
+  )
+  .join("\n")}
+value complete yes`);
+
+/** Parses the answer to either probe. */
+export function parseCertificateList(stdout: string): CertificateList | Unknown {
+  const all = answerPartsInOrder(stdout);
+  if (!all.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };
+  const parts = all.flatMap(([name, part]) => (name === "certificates" ? part : []));
+  const failed = parts.find(({ state }) => state !== 0);
+  if (failed !== undefined) return { unknown: partInBrief(failed) };
+  const texts = new Map(
+    parts.map(partUtf8).map((text) => [escapeControls(/^(?:\/|default\/).{0,1024}/m.exec(text)?.[0] ?? ""), text]),
+  );
+  return {
+    certificates: [...texts].flatMap(([path, text]) =>
+      summarizeCertificates(text).map((found) => ({ ...found, path })),
+    ),
+  };
+}
+
+const { word, field, within, each } = rowTemplate;
+
+const requestRow =
+  within(".metadata", field("name", word(".name")) + field("created", word(".creationTimestamp"))) +
+  within(".spec", field("requestor", word(".username"))) +
+  within(".status", each(".conditions", field("condition", word(".type"))));
+
+export const pendingRequestsProbe = (): string =>
+  scriptInParts(`${clusterShell}
+checked requests o get certificatesigningrequests -o ${rowsFormat(requestRow)}`);
+
+/** A request without a condition is neither approved nor denied. */
+export function parsePendingRequests(stdout: string): PendingRequests | Unknown {
+  const rows = readRows(stdout, "requests");
+  if ("unknown" in rows) return rows;
+  const parseRequest = (row: URLSearchParams): PendingRequest => {
+    const text = (name: string): string => escapeControls((row.get(name) ?? "").slice(0, 300));
+    return { name: text("name"), requestor: text("requestor"), created: text("created") };
+  };
+  return { requests: rows("requests", (row) => (row.has("condition") ? [] : [parseRequest(row)])).flat() };
+}

@@ -1,0 +1,168 @@
+/** What every host is asked, read from the parts of its answer. */
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { parseUnitProperties } from "../../formats/unit-properties.ts";
+import type { AnswerPart } from "./framed-output.ts";
+
+/** Could not be asked, and why. */
+export interface Unknown {
+  readonly unknown: string;
+}
+
+/** Name → address. */
+export type HostAddresses = Readonly<Record<string, string>>;
+
+/** A file as it was read: text loses nothing (UTF-8 when it is that, else latin1). */
+export interface FileFacts {
+  readonly path: string;
+  readonly text: string;
+  /** Hexadecimal, of the bytes. */
+  readonly sha256: string;
+}
+
+export interface IdentityFacts {
+  readonly hostname: string;
+  /** As `hostname -f` has it; absent: not asked. */
+  readonly fullName?: string;
+  /** As `hostname -I` lists them; absent: not asked. */
+  readonly addresses?: readonly string[];
+  readonly machineId: string;
+  /** Seconds since the epoch, by the host's clock. */
+  readonly time: number;
+  /** How far that is from this machine's clock; absent when they were not compared. */
+  readonly ahead?: ClockDifference;
+}
+
+export interface ServiceFacts {
+  readonly unit: string;
+  readonly active: boolean;
+  readonly enabled: boolean;
+  /** It was started before its configuration was last written. */
+  readonly stale: boolean;
+  /** Units that systemd restarts whenever it restarts this one; absent: none, or not asked. */
+  readonly requiredBy?: readonly string[];
+}
+
+/** Whether an API says it is ready, and how that was asked. */
+export interface Readiness {
+  readonly ready: boolean;
+  /** `/healthz/ready`, or `/readyz` where the first is not answered. */
+  readonly asked: string;
+  readonly seen: string;
+}
+
+/** A host that could not be asked. */
+export interface Unreachable {
+  readonly unreachable: string;
+}
+
+/** A file to be replaced as a whole; the text is secret until it is masked. */
+export interface FileReplacement {
+  readonly before: FileFacts;
+  readonly after: string;
+  /** The file keeps its time, by which later runs tell whether its service has to be restarted. */
+  readonly keepsTime?: true;
+}
+
+export const isReachable = <T extends object>(facts: T | Unreachable | undefined): facts is T =>
+  facts !== undefined && !("unreachable" in facts);
+
+/** The facts, or undefined where they could not be read. */
+export const ifReachable = <T extends object>(facts: T | Unreachable | undefined): T | undefined =>
+  isReachable(facts) ? facts : undefined;
+
+export const ifKnown = <T extends object>(facts: T | Unknown | undefined): T | undefined =>
+  facts === undefined || "unknown" in facts ? undefined : facts;
+
+const decode = (bytes: Uint8Array): string => {
+  const buffer = Buffer.from(bytes);
+  const utf8 = buffer.toString("utf8");
+  return buffer.equals(Buffer.from(utf8, "utf8")) ? utf8 : buffer.toString("latin1");
+};
+
+export const partText = (part: AnswerPart | undefined): string => (part === undefined ? "" : decode(part.bytes));
+
+export const partWord = (part: AnswerPart | undefined): string => partText(part).trim();
+
+export const partLines = (part: AnswerPart | undefined): string[] =>
+  partText(part)
+    .split("\n")
+    .filter((line) => line !== "");
+
+export const partInBrief = (part: AnswerPart | undefined): string =>
+  escapeControls(lastLines(partText(part), 2).join(" / ")) || "no answer";
+
+/** A file from its bytes, wherever they were read. */
+export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
+  path,
+  text: decode(bytes),
+  sha256: sha256Hex(bytes),
+});
+
+/** A file as it will be read once it has this text, in the encoding that it has. */
+export function fileWithText(file: FileFacts, text: string): FileFacts {
+  if (text === file.text) return file;
+  const isUtf8 = sha256Hex(Buffer.from(file.text)) === file.sha256;
+  return fileFromBytes(file.path, Buffer.from(text, isUtf8 ? "utf8" : "latin1"));
+}
+
+export function fileFromPart(part: AnswerPart | undefined, path: string): FileFacts | undefined {
+  if (part?.state !== 0) return undefined;
+  return fileFromBytes(path, part.bytes);
+}
+
+/** Error messages come in the same stream. */
+const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
+
+export const readIdentity = (parts: ReadonlyMap<string, AnswerPart>): IdentityFacts => ({
+  hostname: partWord(parts.get("hostname")),
+  machineId: partWord(parts.get("machine-id")),
+  ...(parts.has("full-name") && { fullName: partWord(parts.get("full-name")) }),
+  ...(parts.has("addresses") && {
+    addresses: partWord(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
+  }),
+  time: Number(partWord(parts.get("time"))) || 0,
+});
+
+export function readService(parts: ReadonlyMap<string, AnswerPart>, unit: string): ServiceFacts | undefined {
+  const properties = parseUnitProperties(partText(parts.get(`service:${unit}`)));
+  if (properties.get("LoadState") !== "loaded") return undefined;
+  const requiredBy = [...properties]
+    .flatMap(([property, units]) =>
+      ["RequiredBy", "BoundBy", "ConsistsOf"].includes(property) ? units.split(" ") : [],
+    )
+    .filter((name) => /^[\w:@.\\-]+\.\w+$/.test(name));
+  return {
+    unit,
+    active: ["active", "activating", "reloading"].includes(properties.get("ActiveState") ?? ""),
+    enabled: properties.get("UnitFileState")?.startsWith("enabled") ?? false,
+    stale: partText(parts.get(`stale:${unit}`)).trim() === "stale",
+    ...(requiredBy.length === 0 ? {} : { requiredBy: [...new Set(requiredBy)] }),
+  };
+}
+
+export function readinessOf(part: AnswerPart | undefined): Readiness {
+  const [path = "", ...rest] = partText(part).trimEnd().split("\n");
+  const code = rest.at(-1) ?? "";
+  const body = rest.slice(0, -1).join("\n");
+  return {
+    ready: code === "200" && body.trim() === "ok",
+    asked: `/${path}`,
+    seen: `HTTP ${code === "" || code === "000" ? "no answer" : escapeControls(code)}`,
+  };
+}
+
+/** Seconds that a host's clock is ahead of this machine's: at least, and at most. Negative: behind. */
+export interface ClockDifference {
+  readonly least: number;
+  readonly most: number;
+}
+
+/**
+ * @param time the host's clock, in whole seconds since the epoch; 0 if unknown
+ * @param askedAt this machine's clock before the question, in milliseconds; `answeredAt` is the same after it
+ */
+export function clockDifference(time: number, askedAt: number, answeredAt: number): ClockDifference | undefined {
+  if (!(time > 0) || answeredAt < askedAt) return undefined;
+  return { least: time - answeredAt / 1000, most: time + 1 - askedAt / 1000 };
+}

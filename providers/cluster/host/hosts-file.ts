@@ -1,0 +1,100 @@
+/** The facts about /etc/hosts on the declared hosts, and the script that reads them. */
+import { hostsFilePath } from "../../formats/hosts-file.ts";
+import { sh } from "../../formats/text/quote.ts";
+import type { FileMention } from "../leftovers/host-files.ts";
+import { type FileFacts, type Unreachable, fileFromPart, partWord } from "./facts.ts";
+import { answerParts, scriptInParts } from "./framed-output.ts";
+
+export interface HostsFileFacts {
+  /** Empty if the host has no such file. */
+  readonly file: FileFacts;
+  /** Why the file must not be edited: `cloud-init manages it`. */
+  readonly readOnly?: string;
+  /** This program runs on that host, and resolves names with that file. */
+  readonly isThisMachine?: true;
+}
+
+export interface SearchedHostsFile extends HostsFileFacts {
+  /** Other files on that host that refer to a retired host by name, and so need its entry. */
+  readonly references: readonly FileMention[];
+}
+
+export interface HostsCleanupFacts {
+  /** The retired hosts whose entries may be deleted now. */
+  readonly ready: readonly string[];
+  /** The retired hosts whose entries have to wait, with the reason. */
+  readonly held: Readonly<Record<string, string>>;
+  /** By declared host. */
+  readonly files: Readonly<Record<string, SearchedHostsFile | Unreachable>>;
+}
+
+export interface RestorableHostsFile extends HostsFileFacts {
+  /** The kept copies that refer to a returning master, the newest first. */
+  readonly copies: readonly string[];
+}
+
+const reasonsByFinding: Readonly<Record<string, string>> = {
+  "cloud-init": "cloud-init manages it",
+  puppet: "Puppet manages it",
+  mount: "it is a mount point",
+  immutable: "it is immutable",
+};
+
+/**
+ * With `manage_etc_hosts: localhost`, cloud-init only maintains the host's own line.
+ * @param root a prefix of all paths, for tests
+ */
+export const hostsFileScript = (root = ""): string =>
+  scriptInParts(`${sh`root=${root}`}
+real=$(readlink -f -- "$root${hostsFilePath}")
+value path "\${real#"$root"}"
+file hosts "$real"
+file machine-id "$root/etc/machine-id"
+owner() {
+  if [ ! -e "$root/etc/cloud/cloud-init.disabled" ] &&
+    grep -ahsE '^manage_etc_hosts *:' "$root/etc/cloud/cloud.cfg" "$root"/etc/cloud/cloud.cfg.d/*.cfg "$root/var/lib/cloud/instance/cloud-config.txt" |
+    tail -n 1 | grep -aqiE '^[^#]*(true|yes|template|: *on)'; then echo cloud-init
+  elif grep -aqsixF 'file[${hostsFilePath}]' "$root/opt/puppetlabs/puppet/cache/state/resources.txt" "$root/var/lib/puppet/state/resources.txt"; then echo puppet
+  elif awk -v path="$real" '$2 == path { found = 1 } END { exit !found }' /proc/mounts; then echo mount
+  else case $(lsattr -d -- "$real" 2>/dev/null | cut -d ' ' -f 1) in *i*) echo immutable ;; esac; fi; }
+part owner owner`);
+
+/** Configuration managers mark the files and blocks that they write with a comment. The first match counts. */
+const managersByComment: readonly (readonly [comment: RegExp, manager: string])[] = [
+  [/manage_etc_hosts|cloud-init/i, "cloud-init"],
+  [/ansible[ _]managed|(?:managed|generated) by ansible/i, "Ansible"],
+  [/by puppet|puppet[ -]managed/i, "Puppet"],
+  [/by chef|chef[ -]managed|hostsfile cookbook/i, "Chef"],
+  [/by salt|salt[ -]managed/i, "Salt"],
+  [/cfengine|vagrant-hostmanager|managed by|do not edit|auto-?generated|automatically generated/i, "another program"],
+];
+
+/** Why the comments of the file forbid an edit; undefined if they do not. */
+export function findManagerComment(text: string): string | undefined {
+  const comments = text.split("\n").filter((line) =>
+    line
+      .replace(/^\uFEFF/, "")
+      .trimStart()
+      .startsWith("#"),
+  );
+  const [, manager] = managersByComment.find(([pattern]) => comments.some((line) => pattern.test(line))) ?? [];
+  return manager && `a comment in it says that ${manager} manages it`;
+}
+
+/** @param ownMachineId of the machine that runs this program */
+export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
+  const parts = answerParts(stdout);
+  const [hosts, resolved] = [parts.get("hosts"), partWord(parts.get("path"))];
+  if (hosts === undefined || !parts.has("owner")) return { unreachable: "its answer was cut off" };
+  const path = /^\/[\x21-\x7e]{1,400}$/.test(resolved) ? resolved : hostsFilePath;
+  const file = fileFromPart(hosts, path) ?? { path, text: "", sha256: "" };
+  const unread = hosts.state === "large" ? "it is larger than 4 MiB" : "it cannot be read";
+  const found = partWord(parts.get("owner"));
+  const readOnly =
+    hosts.state !== 0 && hosts.state !== "absent"
+      ? unread
+      : ((Object.hasOwn(reasonsByFinding, found) ? reasonsByFinding[found] : undefined) ??
+        findManagerComment(file.text));
+  const isThisMachine = ownMachineId !== "" && partWord(parts.get("machine-id")) === ownMachineId;
+  return { file, ...(readOnly !== undefined && { readOnly }), ...(isThisMachine && { isThisMachine }) };
+}

@@ -1,0 +1,47 @@
+/** Extra facts for adopting a cluster that names an undeclared master. */
+import { sh } from "../../formats/text/quote.ts";
+import type { MasterFacts } from "../master/facts.ts";
+import { type FileFacts, type Unreachable, fileFromBytes } from "./facts.ts";
+import { answerParts, partUtf8, scriptInParts } from "./framed-output.ts";
+
+/** A load balancer's file as an earlier run of ours found it. */
+export interface KeptFile extends FileFacts {
+  /** When it was kept: seconds since the epoch, by that host's clock. */
+  readonly at: number;
+  /** Names of the hosts that this run retired, according to the load balancer's journal. */
+  readonly left?: readonly string[];
+}
+
+/** The run that kept a copy, by its name; undefined: it is none of ours. */
+export const runThatKept = ({ path }: Pick<KeptFile, "path">): string | undefined =>
+  /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
+
+export interface UndeclaredFacts {
+  /** The hosts themselves, where they could be asked. */
+  readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
+  /** Load balancer → the newest kept copy of each of its files. */
+  readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
+}
+
+/** Reads the newest copy that is kept beside each of these files. */
+export const keptProbe = (paths: readonly string[]): string =>
+  scriptInParts(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
+${paths
+  .map(
+    (
+      path,
+      n,
+    ) => sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"
+`,
+  )
+  .join("")}`);
+
+/** What `keptProbe` found. */
+export function keptFacts(stdout: string): KeptFile[] {
+  const parts = answerParts(stdout);
+  return [...parts].flatMap(([name, part]) => {
+    const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
+    const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(parts.get(`at:${n ?? ""}`))) ?? [];
+    return part.state === 0 && path !== undefined ? [{ ...fileFromBytes(path, part.bytes), at: Number(at) }] : [];
+  });
+}

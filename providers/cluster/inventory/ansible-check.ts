@@ -1,0 +1,147 @@
+/** Compares what `ansible-inventory` lists before and after an edit. Values are compared, but never shown. */
+import { sortedKeysJson, sumOf } from "../../formats/collections.ts";
+import { quote } from "../../formats/text/quote.ts";
+import { atScriptEnd } from "../../formats/text/signals.ts";
+import { type AnswerPart, answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+
+/** What it said of an edit: that it agrees, what else would change, or why it was not asked. */
+export type AnsibleAnswer = (
+  { readonly agrees: true } | { readonly difference: string } | { readonly unanswered: string }
+) & {
+  /** The hosts that the edit puts back; absent: it takes hosts out. */
+  readonly back?: readonly string[];
+  /** The edit that puts hosts back also takes others out. A difference is about those that come back. */
+  readonly alsoOut?: true;
+};
+
+/** The hosts that may be different. */
+export interface ExpectedHosts {
+  /** Under every name. */
+  readonly names: ReadonlySet<string>;
+  /** They come back; else they leave. */
+  readonly back: boolean;
+  /** Those among them that only leave `[etcd]`. */
+  readonly onlyEtcd?: ReadonlySet<string>;
+  /** Those among them that keep another role, each with the groups that it keeps for that. */
+  readonly keeps?: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+/** Seconds for one answer. */
+export const ansibleTimeout = 60;
+
+/** A file as it is and as it will be; its ending says how it is read. */
+export interface FileBeforeAndAfter {
+  readonly path: string;
+  readonly before: Buffer;
+  readonly after: Buffer;
+}
+
+/** What the script reads. */
+export const ansibleCheckInput = (files: readonly FileBeforeAndAfter[]): Buffer =>
+  Buffer.concat([...files.map(({ before }) => before), ...files.map(({ after }) => after)]);
+
+/**
+ * Ansible gets copies that are not executable, only the plugins that read files, an empty configuration, and no
+ * variables beside them. So nothing of the inventory is run, and no vault password is needed unless the file itself has
+ * a secret.
+ */
+export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string {
+  const names = files.map(({ path }, at) => `${at}-hosts${/\.[A-Za-z0-9]+$/.exec(path)?.[0] ?? ""}`);
+  const written = (folder: "before" | "after") =>
+    files.map((file, at) => `head -c ${file[folder].length} > ${quote(`${folder}/${names[at] ?? ""}`)}`).join("\n");
+  const ask = (folder: "before" | "after") =>
+    `ask ${folder} ${names.map((name) => `-i ${quote(`${folder}/${name}`)}`).join(" ")}`;
+  return scriptInParts(`if ! command -v ansible-inventory >/dev/null 2>&1; then value absent; exit 0; fi
+umask 077
+dir=$(mktemp -d) || exit 1
+${atScriptEnd('cd /; rm -rf -- "$dir"')}
+cd "$dir" && mkdir before after && : > ansible.cfg || exit 1
+${written("before")}
+${written("after")}
+unset ANSIBLE_INVENTORY ANSIBLE_VAULT_PASSWORD_FILE
+export HOME="$dir" LC_ALL=C.UTF-8 ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
+export ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true
+ask() { n=$1; shift; timeout ${ansibleTimeout} ansible-inventory "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
+${ask("before")} &
+${ask("after")} &
+wait
+for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
+}
+
+export function readAnsibleAnswer(stdout: string, expected: ExpectedHosts): AnsibleAnswer {
+  const parts = answerParts(stdout);
+  if (parts.has("absent")) return { unanswered: "it is not installed there" };
+  const before = readInventoryList(parts.get("before"));
+  if (typeof before === "string") return { unanswered: `it cannot read the inventory as it is (${before})` };
+  const after = readInventoryList(parts.get("after"));
+  if (typeof after === "string") return { difference: `it could not read the inventory any more (${after})` };
+  const difference = unexpectedDifference(before, after, expected);
+  return difference === undefined ? { agrees: true } : { difference };
+}
+
+/** Group → hosts and children; the variables of every host. */
+interface AnsibleInventoryList {
+  readonly groups: ReadonlyMap<string, { readonly hosts: readonly string[]; readonly children: readonly string[] }>;
+  readonly variables: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+}
+
+function readInventoryList(part: AnswerPart | undefined): AnsibleInventoryList | string {
+  if (part === undefined) return "no answer";
+  if (part.state !== 0) return part.state === 124 ? `not within ${ansibleTimeout} s` : `exit ${part.state}`;
+  try {
+    const { _meta, ...groups } = JSON.parse(partUtf8(part)) as Record<string, ListedGroup>;
+    return {
+      groups: new Map(
+        Object.entries(groups).map(([name, { hosts = [], children = [] }]) => [name, { hosts, children }]),
+      ),
+      variables: _meta?.hostvars ?? {},
+    };
+  } catch {
+    return "its answer is no JSON";
+  }
+}
+interface ListedGroup {
+  readonly hosts?: readonly string[];
+  readonly children?: readonly string[];
+  readonly hostvars?: AnsibleInventoryList["variables"];
+}
+
+function unexpectedDifference(
+  before: AnsibleInventoryList,
+  after: AnsibleInventoryList,
+  { names: hosts, back, onlyEtcd, keeps }: ExpectedHosts,
+): string | undefined {
+  if (back && countListings(after, hosts) <= countListings(before, hosts))
+    return `${[...hosts].join(", ")} would not be there`;
+  for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
+    const [was, now] = [before.groups.get(name), after.groups.get(name)];
+    const stays = (host: string): boolean => keeps?.get(host)?.has(name) === true;
+    const there = (back ? was : now)?.hosts.find(
+      (host) => hosts.has(host) && !stays(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
+    );
+    if (there !== undefined && !back) return `${there} would still be in the group ${name}`;
+    if (there !== undefined && now?.hosts.includes(there) !== true) return `${there} would leave the group ${name}`;
+    const kept = (names: readonly string[] = []): Set<string> =>
+      new Set(names.filter((item) => (!hosts.has(item) || stays(item)) && item !== "ungrouped"));
+    for (const what of ["hosts", "children"] as const) {
+      const [old, other] = [kept(was?.[what]), kept(now?.[what])];
+      const lost = [...old].find((item) => !other.has(item));
+      if (lost !== undefined) return `${lost} would leave the group ${name}`;
+      const added = [...other].find((item) => !old.has(item));
+      if (added !== undefined) return `${added} would join the group ${name}`;
+    }
+  }
+  for (const [host, was] of Object.entries(before.variables)) {
+    if (hosts.has(host)) continue;
+    const now = after.variables[host] ?? {};
+    const key = [...new Set([...Object.keys(was), ...Object.keys(now)])].find(
+      (variable) => sortedKeysJson(was[variable]) !== sortedKeysJson(now[variable]),
+    );
+    if (key !== undefined) return `${host} would have another value of ${key}`;
+  }
+  return undefined;
+}
+
+/** How many times the groups list them. */
+const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
+  sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);

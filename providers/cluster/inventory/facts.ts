@@ -1,0 +1,320 @@
+/** How an inventory, a file or a folder of files, is looked at on its machine, and what the answer says. */
+import { firstContentLine, inventoryForm } from "../../formats/inventory/model/inventory.ts";
+import { InventoryTexts } from "../../formats/inventory/texts.ts";
+import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
+import { type FileFacts, type Unreachable, fileFromBytes } from "../host/facts.ts";
+import {
+  type AnswerPart,
+  answerParts,
+  answerPartsInOrder,
+  largestFile,
+  partUtf8,
+  scriptInParts,
+} from "../host/framed-output.ts";
+import { identityProbe } from "../host/probe.ts";
+import type { GitFacts } from "./git.ts";
+import { variableFilesProbe, variablesBeside } from "./variables/files.ts";
+
+/** One file of an inventory. */
+export interface InventoryFileFacts extends FileFacts {
+  /** The file itself where `path` is a link. */
+  readonly real?: string;
+  /** Names of the copies that earlier runs kept beside it, the newest first. */
+  readonly kept?: readonly string[];
+  /** The newest of these copies, read where a declared master is missing. */
+  readonly former?: readonly FileFacts[];
+  /** Where it is in a git work tree of this machine. */
+  readonly git?: GitFacts;
+}
+
+/** The files of an inventory, with what they say, and what else belongs to it. */
+export interface InventoryFacts {
+  /** A file, or all that Ansible reads of a folder. */
+  readonly texts: InventoryTexts<InventoryFileFacts>;
+  /** Its folder, where that is the inventory. */
+  readonly folder?: string;
+  /** How it was found, where it is not configured. */
+  readonly through?: string;
+  /** Scripts of the folder, which Ansible runs for more hosts. */
+  readonly scripts?: readonly string[];
+  /** Files of the folder that Ansible does not read. */
+  readonly notRead?: readonly string[];
+  /** Files that a bare Ansible passes over, and openshift-ansible's playbooks read. */
+  readonly strays?: readonly InventoryFileFacts[];
+  /** Some of these that are too large or may not be read. */
+  readonly unseen?: readonly string[];
+  /** Full paths of the files and folders in `host_vars`, beside the inventory and beside the playbooks. */
+  readonly hostVars?: readonly string[];
+  /** The same of those that retirements moved aside, the last moved first. */
+  readonly varsAside?: readonly string[];
+  /** Files in `host_vars` and `group_vars` there that name a host that leaves, with the lines, from 1. */
+  readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];
+}
+
+/** Files of a folder that are still taken, and bytes of all of them together. */
+const mostFiles = 100;
+const mostBytes = 4 * largestFile;
+/** Bytes of all strays together. */
+const mostOfStrays = largestFile;
+/** Files of variables that are searched in one place. */
+const mostVars = 500;
+
+/** All files of an inventory, in Ansible's order; see `strays` for what else openshift-ansible reads. */
+export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFileFacts[] => texts.files;
+
+/** The same facts with what git says of each file of `editableFiles`. */
+export function withGitFacts(facts: InventoryFacts, git: readonly (GitFacts | undefined)[]): InventoryFacts {
+  const of = (at: number) => {
+    const facts = git[at];
+    return facts === undefined ? {} : { git: facts };
+  };
+  const files = inventoryFiles(facts).map((file, at) => ({ ...file, ...of(at) }));
+  const strays = facts.strays?.map((file, at) => ({ ...file, ...of(files.length + at) }));
+  return { ...facts, texts: new InventoryTexts(files, facts.texts), ...(strays && { strays }) };
+}
+
+/** Every file that a retirement may edit. */
+export const editableFiles = (facts: InventoryFacts): readonly InventoryFileFacts[] => [
+  ...inventoryFiles(facts),
+  ...(facts.strays ?? []),
+];
+
+/** What the administrator called it: the file, or the folder. */
+export const inventoryPlace = ({ folder, texts }: InventoryFacts): string => folder ?? texts.files[0]?.path ?? "";
+
+/**
+ * Looks at an inventory, as Ansible 2.6 to 2.14 take a folder: by name, bytewise, folders within too, without hidden
+ * names, `host_vars`, `group_vars`, `vars_plugins` and the endings that `inventory_ignore_extensions` has by default.
+ * openshift-ansible 3.11 has a shorter list of endings in its `ansible.cfg`: files that only its playbooks read are
+ * strays. Reads only.
+ * @param words regular expression that the files of variables beside it are searched for; empty: they are not searched
+ */
+export const inventoryProbe = (path: string, words = ""): string =>
+  scriptInParts(`${identityProbe}
+count=0 total=0 strays=0 strayed=0
+kept() { for one in "$1".before-*; do
+  [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Z %n' -- "$one"
+done | sort -rn; }
+shebang() { [ -f "$1" ] && [ -x "$1" ] && [ "$(head -c 2 -- "$1" 2>/dev/null | tr -d '\\0')" = '#!' ]; }
+one() { # path, its number
+  real=$(readlink -f -- "$1") || real=$1
+  value "path:$2" "$1"
+  value "real:$2" "$real"
+  part "kept:$2" kept "$real"
+  if shebang "$1"; then frame "file:$2" script; return 0; fi
+  size=$(stat -Lc %s -- "$1" 2>/dev/null || echo 0)
+  case $2 in
+    s*) [ "$size" -gt ${mostOfStrays} ] || strayed=$((strayed + size)); [ "$size" -le ${mostOfStrays} ] && [ $strayed -le ${mostOfStrays} ] ;;
+    *) total=$((total + size)); [ $total -le ${mostBytes} ] ;;
+  esac || { frame "file:$2" large; return 0; }
+  file "file:$2" "$1"
+}
+read_too() {
+  if [ -z "$2" ]; then count=$((count + 1)); [ $count -gt ${mostFiles} ] || one "$1" $count
+  else strays=$((strays + 1)); [ $strays -gt ${mostFiles} ] || one "$1" s$strays; fi
+}
+walk() { for entry in "$1"/*; do # folder, how deep, stray
+  [ -e "$entry" ] || [ -L "$entry" ] || continue
+  case \${entry##*/} in
+    host_vars | group_vars | vars_plugins) ;;
+    *.pyc | *.ini | *.cfg) value ignored "$entry" ;;
+    *.pyo | *.swp | *.bak | *~ | *.rpm | *.md | *.txt | *.rst | *.orig | *.retry) into "$entry" "$2" stray ;;
+    *) into "$entry" "$2" "$3" ;;
+  esac
+done; }
+into() { if [ -d "$1" ] && [ "$2" -lt 8 ]; then walk "$1" $(($2 + 1)) "$3"; else read_too "$1" "$3"; fi; }
+${sh`root=${path}`}
+if [ -d "$root" ]; then value folder; walk "\${root%/}" 0 ""; else read_too "$root" ""; fi
+value count "$count"
+value strays "$strays"
+if [ -d "$root" ]; then beside=\${root%/}; else beside=$(dirname -- "$root"); fi
+${variableFilesProbe}
+${words === "" ? "" : besideProbe(words)}`);
+
+/** Where openshift-ansible's package puts its playbooks: Ansible reads variables beside a playbook too. */
+const playbooks = ["/usr/share/ansible/openshift-ansible", "/usr/share/ansible/openshift-ansible/playbooks"];
+
+/** Finds the numbers of the lines that name a leaving host. */
+const besideProbe = (words: string): string => `
+for dir in "$beside" ${playbooks.join(" ")}; do
+  for entry in "$dir/host_vars"/*; do [ ! -e "$entry" ] || value hostvars "$entry"; done
+  { ls -dt -- "$dir/host_vars"/retired-[0-9]* 2>/dev/null || :; } | while IFS= read -r aside; do
+    for entry in "$aside"/*; do [ ! -e "$entry" ] || value aside "$entry"; done; done
+  { find -L "$dir/host_vars" "$dir/group_vars" -type f -size -8192 ! -path '*/host_vars/retired-[0-9]*' 2>/dev/null || :; } | sort | head -n ${mostVars} | while IFS= read -r file; do
+    lines=$(timeout 5 grep -aniE -m 50 -e ${quote(words)} -- "$file" 2>/dev/null | cut -d : -f 1 | tr '\\n' ,)
+    [ -z "$lines" ] || value named "$lines $file"
+  done
+done
+`;
+
+/**
+ * What the probe found at `path`, or why that cannot be edited.
+ * @param like the texts of an earlier look, which are not read again if they are the same
+ */
+export function inventoryFacts(stdout: string, path: string, like?: InventoryTexts): InventoryFacts | Unreachable {
+  const all = answerPartsInOrder(stdout);
+  const parts = new Map(all);
+  const isFolder = parts.has("folder");
+  const count = Number(partUtf8(parts.get("count")));
+  if (!(count >= 0) || !parts.has("count")) return { unreachable: `the answer about ${path} is not understood` };
+  if (count > mostFiles) return { unreachable: `${path} has more than ${mostFiles} files; name one file` };
+  const listed = (name: string): string[] => all.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
+  const notRead = listed("ignored");
+  const files: InventoryFileFacts[] = [];
+  const scripts: string[] = [];
+  for (let n = 1; n <= count; n += 1) {
+    const name = isFolder ? partUtf8(parts.get(`path:${n}`)) : path;
+    const part = parts.get(`file:${n}`);
+    if (isFolder && part?.state === "script") scripts.push(name);
+    if (isFolder && part?.state === 0 && isForeign(part)) notRead.push(name);
+    if (scripts.includes(name) || notRead.includes(name)) continue;
+    const flaw = fileFlaw(name, part);
+    if (flaw !== undefined) return { unreachable: flaw };
+    files.push(inventoryFileFacts(parts, String(n), name));
+  }
+  const twice = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
+  if (twice !== undefined)
+    return { unreachable: `${twice.path} is ${twice.real ?? ""} once more; take one of the two links away` };
+  const others = straysIn(parts);
+  if (files.length === 0 && scripts[0] !== undefined)
+    return { unreachable: fileFlaw(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
+  if (files.length === 0)
+    return {
+      unreachable: `the folder ${path} has no file that Ansible would read${notReadInWords([...notRead, ...others.strays.map((file) => file.path)])}; name a file`,
+    };
+  const hashes = files.map(({ sha256 }) => sha256);
+  return {
+    texts: new InventoryTexts(files, like, variablesBeside(all, hashes, like?.beside)),
+    ...(isFolder && {
+      folder: path,
+      scripts: [...scripts, ...others.scripts],
+      notRead: [...notRead, ...others.notRead].filter((name) => !isKeptCopy(name)),
+      strays: others.strays.filter(({ real }) => files.every((file) => file.real !== real)),
+      unseen: others.unseen,
+    }),
+    hostVars: listed("hostvars"),
+    ...(parts.has("aside") && { varsAside: listed("aside") }),
+    named: listed("named").flatMap(mentionOf),
+  };
+}
+
+const inventoryFileFacts = (
+  parts: ReadonlyMap<string, AnswerPart>,
+  number: string,
+  path: string,
+): InventoryFileFacts => {
+  const real = partUtf8(parts.get(`real:${number}`)) || path;
+  const kept = keptCopiesIn(real, partUtf8(parts.get(`kept:${number}`)));
+  return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
+};
+
+/** An unreadable stray is noted; it does not make the inventory unreadable. */
+function straysIn(parts: ReadonlyMap<string, AnswerPart>) {
+  const strays: InventoryFileFacts[] = [];
+  const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
+  const count = Number(partUtf8(parts.get("strays")));
+  for (let n = 1; n <= Math.min(count, mostFiles); n += 1) {
+    const path = partUtf8(parts.get(`path:s${n}`));
+    const part = parts.get(`file:s${n}`);
+    if (part?.state === "script") scripts.push(path);
+    else if (part?.state !== 0) unseen.push(path);
+    else if (isForeign(part)) notRead.push(path);
+    else if (strays.every(({ real }) => real !== partUtf8(parts.get(`real:s${n}`))))
+      strays.push(inventoryFileFacts(parts, `s${n}`, path));
+  }
+  if (count > mostFiles) unseen.push(`${count - mostFiles} more`);
+  return { strays, scripts, notRead, unseen };
+}
+
+/** A key, a certificate or no text at all: Ansible says that it cannot be read, and goes on with the others. */
+const isForeign = (part: AnswerPart): boolean =>
+  part.bytes.subarray(0, 8000).includes(0) || firstContentLine(partUtf8(part).slice(0, 8000)).startsWith("-----BEGIN ");
+
+function mentionOf(text: string): NonNullable<InventoryFacts["named"]>[number][] {
+  const [, lines = "", path = ""] = /^([\d,]+) (.*)$/s.exec(text) ?? [];
+  return path === "" ? [] : [{ path, lines: lines.split(",").filter(Boolean).map(Number) }];
+}
+
+/** The paths in `host_vars` that belong to one of these hosts. */
+export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet<string>): string[] =>
+  hostVars.filter((path) => {
+    const name = path.slice(path.lastIndexOf("/") + 1);
+    return names.has(name) || names.has(name.replace(/\.(?:ya?ml|json)$/, ""));
+  });
+
+/** Where variables that were moved aside stood before. */
+export const placeOfHostVars = (aside: string): string => aside.replace(/\/[^/]+(\/[^/]+)$/, "$1");
+
+const notReadInWords = (notRead: readonly string[]): string =>
+  notRead.length === 0 ? "" : ` (not read: ${notRead.map((name) => escapeControls(name)).join(", ")})`;
+
+function fileFlaw(path: string, part: AnswerPart | undefined): string | undefined {
+  if (part === undefined || part.state === "absent") return `${path} is not there`;
+  if (part.state === "large")
+    return `${path} is larger than ${largestFile / 2 ** 20} MiB, or its folder than ${mostBytes / 2 ** 20} MiB`;
+  if (part.state === "script")
+    return `${path} is a script that prints an inventory: it is not run, and what it prints cannot be edited; take the host out at its source, and name a file here`;
+  if (part.state !== 0) return `${path} is no readable file`;
+  if (part.bytes.includes(0))
+    return `${path} holds zero bytes, as UTF-16 of Windows does, and Ansible cannot read it: save it as UTF-8`;
+  const text = partUtf8(part);
+  return inventoryForm({ path, text }) === "yaml" && /^["']?plugin["']?\s*:\s*\S/m.test(text)
+    ? `${path} is the configuration of an inventory plugin: the hosts come from elsewhere; take the host out there, and name a file here`
+    : undefined;
+}
+
+/**
+ * `hosts.before-213301-a1b2c3.cfg`, the next of one run `….2.cfg`: neither Ansible's own settings nor those of
+ * openshift-ansible read them in a folder. Earlier releases had `.orig`, no ending, or a number behind it.
+ */
+const keptCopyEnding = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
+/** A copy that this program kept. */
+export const isKeptCopy = (name: string): boolean => keptCopyEnding.test(name);
+
+/** From lines of seconds and path, sorted. */
+const keptCopiesIn = (real: string, text: string): string[] =>
+  text
+    .split("\n")
+    .map((line) => line.replace(/^\S+ /, ""))
+    .filter((path) => path.startsWith(real) && keptCopyEnding.exec(path)?.index === real.length)
+    .map((path) => path.slice(path.lastIndexOf("/") + 1));
+
+/** So many kept copies of each file are read when a declared master is missing. */
+const mostCopiesRead = 8;
+
+/** Reads the newest kept copies of all files. */
+export const keptCopiesProbe = (facts: InventoryFacts): string =>
+  scriptInParts(
+    newestCopiesOf(facts)
+      .map(({ path, at }) => sh`file ${at} ${path}`)
+      .join("\n"),
+  );
+
+/** The same facts with the copies that `keptCopiesProbe` read. */
+export function withKeptCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
+  const parts = answerParts(stdout);
+  const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {
+    const part = parts.get(at);
+    return part?.state === 0 ? [{ of, copy: fileFromBytes(path, part.bytes) }] : [];
+  });
+  const files = inventoryFiles(facts).map((file) => ({
+    ...file,
+    former: read.filter(({ of }) => of === file.path).map(({ copy }) => copy),
+  }));
+  return { ...facts, texts: new InventoryTexts(files, facts.texts) };
+}
+
+const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: string }[] =>
+  inventoryFiles(facts)
+    .flatMap(({ path, real = path, kept = [] }) =>
+      kept
+        .slice(0, mostCopiesRead)
+        .map((name) => ({ of: path, path: real.slice(0, real.lastIndexOf("/") + 1) + name })),
+    )
+    .map((file, at) => ({ ...file, at: `former:${at}` }));
+
+/** The kept copies of a file that are removed when another one is kept: full paths, the oldest last. */
+export function surplusCopies({ path, real = path, kept = [] }: InventoryFileFacts, keep: number): string[] {
+  const folder = real.slice(0, real.lastIndexOf("/") + 1);
+  return kept.slice(Math.max(0, keep - 1)).map((name) => folder + name);
+}

@@ -1,0 +1,57 @@
+/** An inventory's files in a git work tree: how they stand there, and how an edit is committed. */
+import { sh } from "../../formats/text/quote.ts";
+import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+
+/** How a file stands in its work tree. */
+export interface GitFacts {
+  /** The work tree's folder. */
+  readonly top: string;
+  readonly state: "clean" | "changed" | "untracked";
+  /** The committed content of a file that has changed since. */
+  readonly head?: Uint8Array;
+}
+
+const git = "git --literal-pathspecs -C";
+
+/** @param home where git's own configuration is looked for */
+export const gitProbe = (paths: readonly string[], home: string): string =>
+  scriptInParts(`command -v git >/dev/null 2>&1 || exit 0
+${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
+look() { # n path
+  dir=$(dirname -- "$2")
+  top=$(${git} "$dir" rev-parse --show-toplevel 2>/dev/null) || return 0
+  [ -n "$top" ] || return 0
+  value "top:$1" "$top"
+  if ! ${git} "$dir" ls-files --error-unmatch -- "$2" >/dev/null 2>&1; then value "state:$1" untracked
+  elif ${git} "$dir" diff --quiet HEAD -- "$2" 2>/dev/null; then value "state:$1" clean
+  else
+    value "state:$1" changed
+    checked "head:$1" ${git} "$dir" show "HEAD:./$(basename -- "$2")"
+  fi
+}
+${paths.map((path, at) => sh`look ${at} ${path}`).join("\n")}`);
+
+/** The facts for each path, in order; undefined for a path outside any work tree. */
+export function readGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
+  const parts = answerParts(stdout);
+  return Array.from({ length: count }, (_, at) => {
+    const state = partUtf8(parts.get(`state:${at}`));
+    if (state !== "clean" && state !== "changed" && state !== "untracked") return undefined;
+    const head = parts.get(`head:${at}`);
+    return { top: partUtf8(parts.get(`top:${at}`)), state, ...(head?.state === 0 && { head: head.bytes }) };
+  });
+}
+
+export interface InventoryCommit {
+  readonly top: string;
+  /** Full paths: exactly these, whatever else is staged. */
+  readonly paths: readonly string[];
+  readonly message: string;
+}
+
+/** Git's own author, hooks and signature apply. Nothing left to commit is success. @param home as with `gitProbe` */
+export const commitScript = ({ top, paths, message }: InventoryCommit, home: string): string => sh`
+export HOME=${home} GIT_TERMINAL_PROMPT=0 GIT_EDITOR=:
+so() { git --literal-pathspecs -C ${top} diff --quiet HEAD -- ${paths}; }
+! so || exit 0
+git --literal-pathspecs -C ${top} commit -q -m ${message} -o -- ${paths} >&2 && so`;

@@ -1,0 +1,59 @@
+/** Asks `ansible-inventory` for the hosts' variables: it also has the vault's password and `ansible.cfg`. */
+import { z } from "zod";
+import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
+import { sealedValue, usedVariables } from "../../../formats/inventory/variables.ts";
+import { sh } from "../../../formats/text/quote.ts";
+import { atScriptEnd } from "../../../formats/text/signals.ts";
+import { answerParts, partUtf8, scriptInParts } from "../../host/framed-output.ts";
+import { ansibleTimeout } from "../ansible-check.ts";
+
+/**
+ * No script of the inventory is run, and no password is asked for. Ansible's log is off: it would get the answer, with
+ * the vault's secrets. Its input is `environmentAsInput`.
+ */
+export const ansibleVariablesScript = (path: string, folder: string): string =>
+  scriptInParts(`eval "$(cat)" 2>/dev/null
+command -v ansible-inventory >/dev/null 2>&1 || exit 0
+dir=$(mktemp -d) || exit 1
+${atScriptEnd('rm -rf -- "$dir"')}
+export LC_ALL=C.UTF-8 ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
+export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_EXPORT=false
+list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
+checked list list`);
+
+/** A script that prints the vault's password may need any variable; as input, none is in the list of processes. */
+export const environmentAsInput = (environment: Readonly<Record<string, string | undefined>>): string =>
+  Object.entries(environment)
+    .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name))
+    .map(([name, value = ""]) => sh`command export ${`${name}=${value}`}\n`)
+    .join("");
+
+const listSchema = z.object({
+  _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }),
+});
+
+/** Host → its variables; empty where Ansible is not installed or gave no answer. */
+export function readAnsibleVariables(stdout: string): Map<string, Variables> {
+  const part = answerParts(stdout).get("list");
+  return new Map(
+    Object.entries(part?.state === 0 ? listedHostVars(partUtf8(part)) : {}).map(([host, variables]) => [
+      host,
+      usedVariables(Object.entries(variables).map(([name, value]) => [name, listedValue(value)])),
+    ]),
+  );
+}
+
+function listedHostVars(text: string): Record<string, Record<string, unknown>> {
+  try {
+    const { _meta: meta } = listSchema.parse(JSON.parse(text));
+    return meta.hostvars;
+  } catch {
+    return {};
+  }
+}
+
+/** A single encrypted value stays encrypted in the answer, and `!unsafe` text is wrapped. */
+function listedValue(value: unknown): VariableValue {
+  if (typeof value !== "object" || value === null) return { form: "yaml", text: JSON.stringify(value) };
+  return "__ansible_unsafe" in value ? listedValue(Object.values(value)[0]) : sealedValue;
+}

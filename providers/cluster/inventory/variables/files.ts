@@ -1,0 +1,107 @@
+/** Finds and reads the files in `host_vars` and `group_vars` beside an inventory, by Ansible's rules. */
+import { groupBy } from "../../../formats/collections.ts";
+import { byAnsibleOrder } from "../../../formats/inventory/files.ts";
+import {
+  LineRefusal,
+  type Variables,
+  type VariablesBeside,
+  nothingBeside,
+} from "../../../formats/inventory/model/inventory.ts";
+import { usedVariables } from "../../../formats/inventory/variables.ts";
+import { readVariableFile } from "../../../formats/inventory/yaml/read.ts";
+import { Refusal } from "../../../formats/text/refusal.ts";
+import { sha256Hex } from "../../../formats/text/sha256.ts";
+import { type AnswerPart, largestFile, partUtf8 } from "../../host/framed-output.ts";
+
+/** Files and folders that are read; all together may be as large as one file of the inventory. */
+const mostEntries = 5000;
+
+/** A piece of `inventoryProbe`, for the folder `$beside`. It passes over what Ansible does within a folder. */
+export const variableFilesProbe = `
+value beside "$beside"
+( cd -- "$beside" 2>/dev/null || exit 0
+bytes=0 entries=0
+{ find -L group_vars host_vars -maxdepth 8 \\( -name '.*' -o -name '*~' -o -name '*[[:cntrl:]]*' \\
+  -o -path 'host_vars/retired-[0-9]*' \\
+  -o -path '*/*/*' -name '*.*' ! \\( -type f \\( -name '*.yml' -o -name '*.yaml' -o -name '*.json' \\) \\) \\) -prune \\
+  -o \\( -type f -o -type d \\) -printf '%y %s %p\\n' 2>/dev/null || :; } | while read -r kind size path; do
+  entries=$((entries + 1))
+  if [ $entries -gt ${mostEntries} ]; then value vars-cut; break; fi
+  value vars-path "$path"
+  if [ "$kind" = d ]; then [ -r "$path" ] && [ -x "$path" ] || frame vars-file unreadable
+  elif [ $((bytes + size)) -gt ${largestFile} ]; then frame vars-file large
+  else bytes=$((bytes + size)); file vars-file "$path"; fi
+done )`;
+
+interface VariableEntry {
+  /** From `host_vars` or `group_vars` on. */
+  readonly path: string;
+  /** Undefined for a folder. */
+  readonly part: AnswerPart | undefined;
+}
+
+/**
+ * What the probe found.
+ * @param hashes of the inventory's own files
+ * @param like that of an earlier look; it is returned, with Ansible's answer, if no file has changed
+ */
+export function variablesBeside(
+  parts: readonly (readonly [string, AnswerPart])[],
+  hashes: readonly string[],
+  like?: VariablesBeside,
+): VariablesBeside {
+  const entries = parts.flatMap(([name, part], at): VariableEntry[] => {
+    const [next, content] = parts[at + 1] ?? [];
+    return name === "vars-path" ? [{ path: partUtf8(part), part: next === "vars-file" ? content : undefined }] : [];
+  });
+  if (entries.every(({ part }) => part === undefined)) return nothingBeside;
+  const folder = partUtf8(parts.find(([name]) => name === "beside")?.[1]);
+  const contents = entries.map(({ path, part }) => [path, part?.state, partUtf8(part)]);
+  const digest = sha256Hex(JSON.stringify([folder, hashes, contents]));
+  if (like?.digest === digest) return like;
+  if (parts.some(([name]) => name === "vars-cut"))
+    return {
+      ...nothingBeside,
+      digest,
+      unread: [`${folder}/host_vars and group_vars (more than ${mostEntries} files)`],
+    };
+  const files = entries.toSorted(byAnsibleOrder).map((entry) => ({ ...entry, ...readEntryVariables(entry) }));
+  return {
+    digest,
+    groups: variablesByOwner(files, "group_vars"),
+    hosts: variablesByOwner(files, "host_vars"),
+    unread: files.flatMap(({ path, flaw }) => (flaw === undefined ? [] : `${folder}/${path} (${flaw})`)),
+    repeated: files.map(({ path, repeated = [] }) => ({ path: `${folder}/${path}`, lines: repeated })),
+  };
+}
+
+type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly flaw?: string };
+
+function readEntryVariables({ part }: VariableEntry): EntryVariables {
+  if (part === undefined) return {};
+  if (part.state === "large") return { flaw: `with it they are larger than ${largestFile / 2 ** 20} MiB` };
+  if (part.state !== 0) return { flaw: "it may not be read" };
+  if (part.bytes.includes(0)) return { flaw: "it holds zero bytes, as UTF-16 does: save it as UTF-8" };
+  try {
+    const { variables, repeated } = readVariableFile(partUtf8(part));
+    return { variables: usedVariables(variables), repeated };
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    if (error.code === "inventory-encrypted") return { flaw: "encrypted by ansible-vault" };
+    // the parser's own words may quote a secret
+    return { flaw: `line ${error instanceof LineRefusal ? error.line : 1} is not \`name: value\` in YAML` };
+  }
+}
+
+/** Of `name`, `name.yml`, `name.yaml` and `name.json` only the first that exists counts; in a folder the last file. */
+function variablesByOwner(files: readonly (VariableEntry & EntryVariables)[], folder: string): Map<string, Variables> {
+  const within = files.filter(({ path }) => path.startsWith(`${folder}/`));
+  const byName = groupBy(within, ({ path }) => path.split("/")[1] ?? "");
+  const owners = new Map<string, Variables>();
+  for (const name of byName.keys()) {
+    const owner = name.replace(/\.(?:ya?ml|json)$/, "");
+    const counting = ["", ".yml", ".yaml", ".json"].map((ending) => byName.get(owner + ending)).find(Boolean) ?? [];
+    owners.set(owner, new Map(counting.flatMap(({ variables = [] }) => [...variables])));
+  }
+  return owners;
+}

@@ -1,0 +1,160 @@
+/**
+ * Searches the cluster's objects for the leaving hosts. Objects and keys come back, never a value. A namespace or kind
+ * that the cluster lacks is no error.
+ */
+import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
+import { clusterShell } from "../api/oc-environment.ts";
+import { leasesShell } from "../api/probe.ts";
+import { answerParts, partUtf8, scriptInParts } from "../host/framed-output.ts";
+import type { HostPatterns } from "../host/patterns.ts";
+
+/** An object that names a leaving host. */
+export interface ObjectMention {
+  readonly leaving: string;
+  /** `Endpoints`, `ConfigMap`, `Lease`, `DaemonSet`, …; `object` when the cluster did not say. */
+  readonly kind: string;
+  /** Empty for what belongs to the whole cluster. */
+  readonly namespace: string;
+  readonly name: string;
+  /** Where in it: `addresses`, `leader`, `args`, a key of a ConfigMap, a variable of a container. */
+  readonly key: string;
+}
+
+export interface ClusterLeftovers {
+  readonly named: readonly ObjectMention[];
+  /** What could not be asked, one line each. */
+  readonly unknown: readonly string[];
+}
+
+const row = (key: string, value: string): string =>
+  `{{$i.kind}}|{{with $i.metadata.namespace}}{{.}}{{else}}-{{end}}|{{$i.metadata.name}}|${key}|${value}{{"\\n"}}`;
+const leader = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${row("leader", "{{.}}")}{{end}}{{end}}`;
+const endpointAddresses = ["addresses", "notReadyAddresses"]
+  .map((list) => `{{range .${list}}}${row("addresses", "{{.ip}}")}{{end}}`)
+  .join("");
+const each = (body: string): string => `go-template={{range $i := .items}}${body}{{end}}`;
+const containerArguments = ["command", "args"].map((list) => `{{range .${list}}}{{printf "%q " .}}{{end}}`).join("");
+const containerVariables = `{{range .env}}{{with .value}}{{printf "%q " .}}{{end}}{{end}}`;
+
+const data = `{{range $k, $v := $i.data}}${row("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
+
+interface ObjectQuery {
+  readonly what: string;
+  /** Words for `oc get`. */
+  readonly ask: readonly string[];
+  /** What `-f -` reads. */
+  readonly input?: string;
+}
+
+/** One call of `oc`, which costs a second on a busy master. */
+const listQuery = (kinds: string, namespace: string, template: string): ObjectQuery => ({
+  what: `${kinds} -n ${namespace}`,
+  ask: [kinds, "-n", namespace, "-o", each(template)],
+});
+
+const controlPlaneQueries: readonly ObjectQuery[] = [
+  listQuery("endpoints", "default", `{{range .subsets}}${endpointAddresses}{{end}}`),
+  listQuery(
+    "endpoints,configmaps",
+    "kube-system",
+    `${leader}{{range .subsets}}${endpointAddresses}{{end}}{{if eq $i.metadata.name "calico-config"}}${data}{{end}}`,
+  ),
+  listQuery("leases", "kube-system", row("holderIdentity", "{{.spec.holderIdentity}}")),
+  listQuery(
+    "daemonsets,deployments",
+    "kube-service-catalog",
+    `{{range .spec.template.spec.containers}}${row("args", `${containerArguments}${containerVariables}`)}{{end}}`,
+  ),
+];
+
+const consoleConfigMaps = [
+  { namespace: "openshift-web-console", name: "webconsole-config" },
+  { namespace: "openshift-console", name: "console-config" },
+  { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
+];
+
+/** Consoles and monitoring name the first master if the cluster was set up with it as the public name. */
+const consoleQueries: readonly ObjectQuery[] = [
+  {
+    what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
+    // only a file lets one call of `oc` get objects from several namespaces
+    ask: ["-f", "-", "--ignore-not-found", "-o", each(data)],
+    input: JSON.stringify({
+      apiVersion: "v1",
+      kind: "List",
+      items: consoleConfigMaps.map((metadata) => ({ apiVersion: "v1", kind: "ConfigMap", metadata })),
+    }),
+  },
+  {
+    ...listQuery(
+      "deploymentconfigs,oauthclients",
+      "default",
+      `{{range .redirectURIs}}${row("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${row("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
+    ),
+    what: "deploymentconfigs -n default, oauthclients",
+  },
+];
+
+/** A holder is `host_uuid`: without the uuid it ends where the host's name does. */
+const holders = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
+
+const queriesShell = (some: readonly ObjectQuery[]): string =>
+  some
+    .map(({ what, ask, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${ask}`)
+    .join("\n  ");
+
+/** @param leaving in the order the reader is given their names */
+export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {
+  const filters = leaving.map(
+    ({ short }, n) =>
+      `  printf '%s\\n' "$answer" | sed ${quote(holders)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
+  );
+  return scriptInParts(`${clusterShell}
+${leasesShell}
+ask() { what=$1; shift
+  if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
+    case $answer in *"have a resource type"*|*NotFound*) return ;; esac
+    echo "unknown $what: $(printf '%s\\n' "$answer" | tail -n 1 | head -c 300)"; return; fi
+${filters.join("\n")}
+}
+leftovers() {
+  # two at a time: it takes no longer than the half of them, and is no burden
+  { ${queriesShell(consoleQueries)}; } &
+  ${queriesShell(controlPlaneQueries)}
+  wait
+  echo end
+}
+part cluster leftovers`);
+}
+
+/** Reads the output of `clusterLeftoversScript`; malformed lines are ignored. */
+export function clusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
+  const text = partUtf8(answerParts(stdout).get("cluster"));
+  const lines = text.split("\n").slice(0, 1000);
+  const named = lines.flatMap((line): ObjectMention[] => {
+    const [, n = "", kind = "", namespace = "", name = "", key = ""] =
+      /^named (\d{1,4}) ([^|]{0,100})\|([a-z0-9.-]{1,253})\|([^|]{1,253})\|([^|]{1,253})$/.exec(line) ?? [];
+    const host = leaving[Number(n)];
+    if (host === undefined || name === "") return [];
+    const known = /^[A-Za-z]+$/.test(kind) ? kind : "object";
+    return [
+      {
+        leaving: host,
+        kind: known,
+        namespace: namespace === "-" ? "" : namespace,
+        name: escapeControls(name),
+        key: escapeControls(key),
+      },
+    ];
+  });
+  const unknown = lines.flatMap((line) =>
+    line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
+  );
+  // two queries run at a time, so their answers are sorted: the same cluster must read the same
+  const inOrder = <T>(some: readonly T[]): T[] =>
+    some.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
+  return {
+    named: inOrder(named.slice(0, 200)),
+    unknown: [...inOrder(unknown), ...(lines.includes("end") ? [] : ["its answer ended early"])],
+  };
+}

@@ -1,0 +1,161 @@
+/**
+ * Searches one host's files for the leaving hosts. Only line numbers come back, since the lines hold secrets. The
+ * search is bounded in paths, file size, findings and time.
+ */
+import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
+import type { Unreachable } from "../host/facts.ts";
+import { answerParts, largestFile, scriptInParts } from "../host/framed-output.ts";
+import { type HostPatterns, commentPattern } from "../host/patterns.ts";
+import { masterPaths } from "../paths.ts";
+import type { ClusterLeftovers } from "./cluster.ts";
+import { type KubeconfigFacts, kubeconfigFacts, kubeconfigsShell } from "./kubeconfigs.ts";
+import { knownGlobs, kubeconfigGlobs } from "./places.ts";
+
+/** Who still names the hosts that leave. */
+export interface Leftovers {
+  readonly hosts: Readonly<Record<string, HostLeftovers | Unreachable>>;
+  readonly cluster: ClusterLeftovers | Unreachable;
+}
+
+/** A file that names a leaving host; lines from 1. */
+export interface FileMention {
+  readonly leaving: string;
+  readonly path: string;
+  readonly lines: readonly number[];
+}
+
+export interface HostLeftovers {
+  readonly named: readonly FileMention[];
+  /** Files of those places that were not looked into, with the reason. */
+  readonly unread: readonly string[];
+  /** Why the look ended early; empty when it did not. */
+  readonly cut: string;
+  /** Names by which its kubelet and `oc` reach the API; absent: none, or none that resolves. */
+  readonly api?: readonly ApiName[];
+  /** Where its kubeconfigs lead; absent: it has none, or none that is understood. */
+  readonly kubeconfigs?: readonly KubeconfigFacts[];
+}
+
+/** What a name resolves to on that host. */
+export interface ApiName {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
+/** The most findings of one host. */
+const most = 200;
+/** Seconds after which the search ends, and says so. */
+const searchSeconds = 15;
+
+/**
+ * @param leaving what is looked for, of each host that leaves, in the order the reader is given their names
+ * @param root put in front of every place; for tests
+ */
+export function hostLeftoversScript(leaving: readonly HostPatterns[], root = ""): string {
+  const looks = leaving.map(
+    ({ whole, short }, n) =>
+      `if [ "$f" = "$root/etc/hosts" ]; then names ${n} "$f" ${quote(short)}; else names ${n} "$f" ${quote(whole)}; fi`,
+  );
+  return scriptInParts(`${sh`root=${root}`}
+begun=$(date +%s) found=0 large= likely=
+late() { [ $(($(date +%s) - begun)) -ge ${searchSeconds} ]; }
+names() {
+  lines= count=-1
+  for n in $({ timeout 5 grep -aniE -m ${most} -e "$3" -- "$2" 2>/dev/null; echo "=$?"; } | sed -E ${quote(`/^[0-9]+:${commentPattern.slice(1)}/d; s/:.*//`)}); do
+    lines=$lines$n, count=$((count + 1))
+  done
+  case $lines in *=0,|*=1,) ;; *) printf 'unread could-not-be-read %s\\n' "\${2#"$root"}"; return ;; esac
+  [ $count -gt 0 ] || return
+  printf 'named %s %s %s\\n' "$1" "\${lines%=*}" "\${2#"$root"}"
+  found=$((found + count))
+}
+leftovers() {
+  set --
+  for f in ${knownGlobs.map((glob) => `"$root"${glob}`).join(" ")}; do
+    case $f in *.before-*) continue ;; *[![:print:]]*) echo "unread odd-name -"; continue ;; esac
+    [ -f "$f" ] || continue
+    [ -r "$f" ] || { printf 'unread could-not-be-read %s\\n' "\${f#"$root"}"; continue; }
+    set -- "$@" "$f"
+  done
+  [ $# -eq 0 ] || large="
+$(find -L "$@" -maxdepth 0 -size +${largestFile}c 2>/dev/null)
+"
+  for f in "$@"; do
+    shift
+    case $large in *"
+$f
+"*) printf 'unread larger-than-4-MiB %s\\n' "\${f#"$root"}" ;; *) set -- "$@" "$f" ;; esac
+  done
+  # all at once first: mostly nobody is named anywhere. Where one could not be read, or they are many, each by itself
+  [ $# -eq 0 ] || likely=$(timeout 5 grep -laiE -e ${quote(leaving.map(({ short }) => short).join("|"))} -- "$@" 2>/dev/null)
+  [ $? -le 1 ] || likely=$(printf '%s\\n' "$@")
+  while IFS= read -r f; do
+    [ -n "$f" ] || continue
+    if [ $found -ge ${most} ]; then echo "cut found"; break; fi
+    if late; then echo "cut late"; break; fi
+    ${looks.join("\n    ")}
+  done <<END
+$likely
+END
+  echo end
+}
+api_names() { cat "$root"/etc/origin/node/*.kubeconfig "$root"${masterPaths.adminKubeconfig} 2>/dev/null | grep -oE 'server: *["'\\'']?https://[A-Za-z][A-Za-z0-9._-]*' | sed 's|.*//||' | sort -u | head -n 5 | while read -r name; do
+  echo "api $name" $(timeout 3 getent ahosts "$name" 2>/dev/null | awk '{ print $1 }' | sort -u | head -n 20); done; }
+${kubeconfigsShell}
+leading() { set --; for f in ${kubeconfigGlobs.map((glob) => `"$root"${glob}`).join(" ")}; do
+  case $f in *[![:print:]]*) continue ;; esac; if [ -f "$f" ] && [ -r "$f" ]; then set -- "$@" "$f"; fi; done; kubeconfigs "$@"; }
+part leftovers leftovers
+part api api_names
+part kubeconfigs leading`);
+}
+
+function apiNames(stdout: string): ApiName[] {
+  const text = Buffer.from(answerParts(stdout).get("api")?.bytes ?? []).toString("latin1");
+  return text.split("\n", 5).flatMap((line) => {
+    const [, name = "", addresses = ""] = /^api ([\w.-]{1,253})((?: [\da-f.:]{2,45}){1,20})$/i.exec(line) ?? [];
+    return name === "" ? [] : [{ name, addresses: addresses.trim().split(" ") }];
+  });
+}
+
+const unreadReasons: Readonly<Record<string, string>> = {
+  "could-not-be-read": "could not be read",
+  "larger-than-4-MiB": "is larger than 4 MiB",
+  "odd-name": "has a name that is no plain text",
+};
+
+/** Reads the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
+export function hostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
+  const text = Buffer.from(answerParts(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
+  const lines = text.split("\n").slice(0, 2000);
+  const named = new Map<string, FileMention>();
+  const unread = new Set<string>();
+  let cut = lines.includes("end") ? "" : "its answer ended early";
+  let left = most;
+  for (const line of lines) {
+    const [, n = "", numbers = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];
+    const name = leaving[Number(n)];
+    if (path !== "" && name !== undefined) {
+      const some = [...new Set(numbers.split(",").filter(Boolean).map(Number))].slice(0, left);
+      if (named.has(`${n} ${path}`)) continue;
+      left -= some.length;
+      if (some.length > 0) named.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: some });
+      if (left <= 0) cut = `more than ${most} places`;
+    }
+    const [, why = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
+    if (why in unreadReasons)
+      unread.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[why] ?? ""}`);
+    if (line === "cut found") cut = `more than ${most} places`;
+    if (line === "cut late") cut = `${searchSeconds} s were over`;
+  }
+  const api = apiNames(stdout);
+  const kubeconfigs = kubeconfigFacts(
+    Buffer.from(answerParts(stdout).get("kubeconfigs")?.bytes ?? []).toString("latin1"),
+  );
+  return {
+    named: [...named.values()],
+    unread: [...unread].slice(0, 50),
+    cut,
+    ...(api.length > 0 && { api }),
+    ...(kubeconfigs.length > 0 && { kubeconfigs }),
+  };
+}

@@ -1,0 +1,65 @@
+/** Advice for objects of the cluster that still name a leaving host, and that no resource edits. */
+import { sh } from "../../formats/text/quote.ts";
+import type { ObjectMention } from "./cluster.ts";
+
+/** The object as arguments of `oc`. */
+export const objectWords = ({ kind, namespace, name }: ObjectMention): string[] => [
+  kind.toLowerCase(),
+  name,
+  ...(namespace === "" ? [] : ["-n", namespace]),
+];
+
+interface KnownObject {
+  readonly is: (mention: ObjectMention) => boolean;
+  /** Without the command that opens the object in an editor. */
+  readonly advice: (mention: ObjectMention) => string;
+}
+
+const isIn =
+  (namespace: string, name?: string) =>
+  (mention: ObjectMention): boolean =>
+    mention.namespace === namespace && (name === undefined || mention.name === name);
+
+const forBrowsers =
+  "the URL by which browsers reach the masters that stay, the same as masterPublicURL in their master-config.yaml";
+const consoleOf = (namespace: string): string =>
+  `put there ${forBrowsers}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
+
+/** The first that fits counts. */
+const knownObjects: readonly KnownObject[] = [
+  {
+    is: isIn("kube-service-catalog"),
+    advice: () => "take its URL out of --etcd-servers; the pods are replaced by themselves",
+  },
+  {
+    is: isIn("kube-system", "calico-config"),
+    advice: ({ key, namespace }) =>
+      `take its URL out of ${key}, then delete the pods of calico-node (one node after the other) and of calico-kube-controllers in ${namespace}`,
+  },
+  ...["openshift-web-console", "openshift-console"].map((namespace) => ({
+    is: isIn(namespace),
+    advice: () => consoleOf(namespace),
+  })),
+  {
+    is: isIn("openshift-monitoring"),
+    advice: () =>
+      "take its address out of etcd.targets.ips: the monitoring operator does the rest (a mere label `cluster:` does no harm)",
+  },
+  {
+    is: ({ kind }) => kind === "OAuthClient",
+    advice: () => `have in redirectURIs ${forBrowsers}, or a log-in ends at a host that is gone; no pod has to restart`,
+  },
+];
+
+export function objectAdvice(mention: ObjectMention): string {
+  const { kind, namespace, name, key } = mention;
+  if (kind === "DeploymentConfig") {
+    const set = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
+    return `\`${set}\`, where <URL> is ${forBrowsers}; its pods are replaced by themselves`;
+  }
+  const edit = `\`${sh`oc edit ${objectWords(mention)}`}\``;
+  const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);
+  return advice === undefined
+    ? `it follows by itself where the Service of that name has a selector; otherwise take the address out: ${edit}`
+    : `${edit}: ${advice}`;
+}

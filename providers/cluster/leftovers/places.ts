@@ -1,0 +1,166 @@
+/** The files that may name a master, each with advice for a mention that no resource removes. */
+import { globExpression, sh } from "../../formats/text/quote.ts";
+
+/** Where the API is reached without the hosts that leave. */
+export interface ApiUrl {
+  /** `https://lb-0.example.com:8443`; with `<name of the API>` in it where no name is proved. */
+  readonly url: string;
+  /** What to put there, and how that is found out; empty where a name is proved. */
+  readonly gap: string;
+}
+
+/** What is known where a place's advice is asked for. */
+export interface AdviceFacts {
+  readonly path: string;
+  /** The host that leaves. */
+  readonly leaving: string;
+  readonly api: ApiUrl;
+  /** The node service there: `origin-node`, or `atomic-openshift-node`. */
+  readonly unit: string;
+  /** For a kubeconfig: the cluster of its current context. Absent if the file is not understood. */
+  readonly kubeconfig?: { readonly cluster: string; readonly isCurrent: boolean };
+}
+
+interface KnownPlace {
+  /** Absolute; `*` is anything but a slash. */
+  readonly globs: readonly string[];
+  /** What the administrator does, as an imperative without the place. */
+  advice(facts: AdviceFacts): string;
+}
+
+const oneByOne = "one master at a time, each ready before the next";
+
+/** Uses KUBECONFIG, since `oc config` of 3.11 names its option differently. `then` says how the file is read anew. */
+function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, then: string): string {
+  if (kubeconfig?.isCurrent === false)
+    return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
+  const set = (cluster: string) => sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`;
+  if (kubeconfig !== undefined) return `run \`${set(kubeconfig.cluster)}\` there${api.gap}${then}`;
+  return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${set("<its name>")}\` there${api.gap}${then}`;
+}
+
+/** The first that fits a path counts. */
+const knownPlaces: readonly KnownPlace[] = [
+  {
+    globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
+    advice: ({ api }) =>
+      `MasterConfig changes etcdClientInfo.urls, masterCount and NO_PROXY only: change that line by hand (a public URL becomes ${api.url}${api.gap}), then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`,
+  },
+  {
+    globs: ["/etc/origin/master/*.yaml"],
+    advice: () => `change that line by hand, then \`master-restart api\`, ${oneByOne}`,
+  },
+  {
+    globs: ["/etc/origin/node/*.kubeconfig"],
+    advice: (facts) =>
+      kubeconfigAdvice(
+        facts,
+        `, then \`systemctl restart ${facts.unit}\`; a pod of openshift-sdn there keeps the old address until it is deleted`,
+      ),
+  },
+  {
+    globs: ["/etc/origin/master/openshift-master.kubeconfig"],
+    advice: (facts) =>
+      kubeconfigAdvice(facts, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`),
+  },
+  {
+    globs: ["/etc/origin/master/*.kubeconfig", "/root/.kube/config"],
+    advice: (facts) => kubeconfigAdvice(facts, ""),
+  },
+  {
+    globs: ["/etc/origin/node/pods/*.yaml"],
+    advice: () =>
+      `edit the manifest by hand, ${oneByOne}: the node service restarts that pod as soon as the file is written`,
+  },
+  {
+    globs: ["/etc/origin/node/*dnsmasq*", "/etc/dnsmasq.d/*"],
+    advice: ({ leaving }) =>
+      `take the line out (names are asked of ${leaving} no longer), then \`systemctl restart dnsmasq\``,
+  },
+  {
+    globs: ["/etc/origin/node/*.yaml"],
+    advice: ({ unit }) =>
+      `node-config.yaml is written anew from the ConfigMap of its node group: \`oc edit configmap <node group> -n openshift-node\`; any other file: change the line by hand and \`systemctl restart ${unit}\``,
+  },
+  {
+    globs: ["/etc/sysconfig/flanneld"],
+    advice: () =>
+      "FlannelNetwork changes FLANNEL_ETCD and FLANNEL_ETCD_ENDPOINTS only: change that line by hand, then `systemctl --job-mode=ignore-dependencies restart flanneld` (a plain restart takes docker and every container along)",
+  },
+  {
+    globs: ["/etc/sysconfig/docker", "/etc/sysconfig/docker-*"],
+    advice: () =>
+      "most likely NO_PROXY, where a name too many does no harm: take it out; docker reads it when it next starts (drain the node before)",
+  },
+  {
+    globs: ["/etc/sysconfig/atomic-openshift*", "/etc/sysconfig/origin*"],
+    advice: () => "change that line by hand; the service of that name reads it when it next starts",
+  },
+  {
+    globs: ["/etc/etcd/etcd.conf"],
+    advice: () =>
+      "EtcdMembership changes ETCD_INITIAL_CLUSTER only: change that line by hand; etcd reads it when it next starts, and need not be restarted for it",
+  },
+  {
+    globs: ["/etc/cni/net.d/*"],
+    advice: () =>
+      "calico writes this file from the ConfigMap calico-config: mend that one (`oc edit configmap calico-config -n kube-system`), then delete that node's calico-node pod; without calico change it by hand",
+  },
+  {
+    globs: ["/etc/calico/*"],
+    advice: () => "take its URL out of etcdEndpoints by hand: calicoctl reads it at every call",
+  },
+  {
+    globs: ["/etc/hosts"],
+    advice: () => "delete the line, or remove the name from it if the line has other names too",
+  },
+  {
+    globs: ["/etc/fstab", "/etc/auto.*"],
+    advice: () => "move the data to another server, change that line, and mount the file system again",
+  },
+  {
+    globs: ["/etc/resolv.conf"],
+    advice: ({ leaving }) =>
+      `take ${leaving} off the name servers where the file comes from (DHCP, or \`nmcli connection modify <connection> ipv4.dns …\`): every look-up waits for it first`,
+  },
+  {
+    globs: ["/etc/haproxy/*.cfg", "/etc/haproxy/conf.d/*"],
+    advice: () =>
+      "LoadBalancerPool takes out server lines of the files that the running haproxy reads, and no other line or file: change it by hand, `haproxy -c -f <file>`, then reload",
+  },
+  {
+    globs: ["/etc/keepalived/*"],
+    advice: () =>
+      "take it out of unicast_peer (or the virtual_server) by hand on every peer, then `systemctl reload keepalived`",
+  },
+  {
+    globs: ["/etc/ansible/hosts"],
+    advice: () =>
+      "not the inventory that openshift-masters:inventory names: take the host out there too, or remove a copy nobody uses: a playbook that is run with it would set the host up again",
+  },
+  {
+    globs: ["/etc/systemd/system/*.service.d/*"],
+    advice: () => "change that line by hand, then `systemctl daemon-reload`; the service reads it when it next starts",
+  },
+  {
+    globs: ["/etc/environment"],
+    advice: () => "most likely NO_PROXY, where a name too many does no harm: take it out",
+  },
+  {
+    globs: ["/etc/crontab", "/etc/cron.d/*", "/var/spool/cron/*"],
+    advice: () => "change or remove that job by hand: it asks a host that answers no more",
+  },
+];
+
+/** Every glob, for the script. */
+export const knownGlobs: readonly string[] = [...new Set(knownPlaces.flatMap((place) => place.globs))];
+
+/** What to do about a line there that no resource takes out. */
+export const adviceFor = (facts: AdviceFacts): string =>
+  knownPlaces.find((place) => place.globs.some((glob) => globExpression(glob).test(facts.path)))?.advice(facts) ??
+  "change that line by hand";
+
+/** Where kubeconfigs lie. */
+export const kubeconfigGlobs: readonly string[] = knownGlobs.filter((glob) => /kube(?:config$|\/)/.test(glob));
+
+export const isKubeconfig = (path: string): boolean => kubeconfigGlobs.some((glob) => globExpression(glob).test(path));

@@ -1,0 +1,168 @@
+/**
+ * The scripts of a hand-over. The source packs the authority; the target unpacks it beside its place, compares it,
+ * signs a throw-away certificate with it, and only then installs it. On failure nothing is changed, and the last line
+ * on stderr says why. Keys stay in 0700 folders and out of every argument.
+ */
+import { flushShell } from "../../formats/text/flush.ts";
+import { quote, sh } from "../../formats/text/quote.ts";
+import { atScriptEnd } from "../../formats/text/signals.ts";
+import { tarAttributesShell } from "../archive/shell.ts";
+import { digestShell } from "./ca-shell.ts";
+
+/** Packs those of the names that exist. Hard links become files: openshift-ansible links ca.crt elsewhere. */
+export function packAuthority(folder: string, names: readonly string[]): string {
+  return [
+    sh`set -u; cd ${folder} || exit 1
+set --
+for name in ${names}; do`,
+    String.raw`  if [ -e "$name" ] || [ -L "$name" ]; then set -- "$@" "$name"; fi
+done
+[ $# -gt 0 ] || { echo "nothing of it is there any more" >&2; exit 1; }`,
+    tarAttributesShell,
+    `tar $kept --numeric-owner --hard-dereference -cf - "$@"`,
+  ].join("\n");
+}
+
+/** What comes by standard input: a tar archive, of which only `members` are unpacked. */
+export interface DeliveredArchive {
+  readonly members: readonly string[];
+  /** The archive's folder that holds the authority, without slashes around it; "." for the top. */
+  readonly root: string;
+  readonly gzip: boolean;
+  /** See AuthorityFacts: what was read is what must arrive. */
+  readonly digest: string;
+  /** Names what is kept: `ca.before-<run>`. */
+  readonly run: string;
+}
+
+/**
+ * Installs `generated_certs`, then `ca`, and prints their digest. The serial comes last, so that after a kill the next
+ * run sees none or an older one, and does it again.
+ * @param options.folder /etc/etcd; the ca.crt in it is what the cluster trusts
+ */
+export function takeEtcdAuthority(options: DeliveredArchive & { folder: string }): string {
+  return [
+    prepareProof(options),
+    digestShell,
+    unpackArchive(options),
+    sh`new=$scratch/unpacked/${options.root}
+[ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
+    makeRequest,
+    proveEtcdAuthority,
+    sh`flush_unpacked
+keep generated_certs
+[ ! -d "$new/generated_certs" ] || mv -T -- "$new/generated_certs" "$folder/generated_certs" || die "generated_certs cannot be put into $folder"
+flush "$folder"
+keep ca
+mv -T -- "$new/ca" "$folder/ca" || die "ca cannot be put into $folder"
+flush "$folder"
+printf 'digest %s\n' "$(tree "$folder")"`,
+  ].join("\n");
+}
+
+/** Installs ca.serial.txt in a folder that has the CA's ca.crt and ca.key, and prints its sha256. */
+export function takeSerial(options: DeliveredArchive & { folder: string }): string {
+  return [
+    prepareProof(options),
+    digestShell,
+    unpackArchive(options),
+    sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
+[ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
+    makeRequest,
+    proveOpenShiftSerial,
+    sh`flush_unpacked
+keep ca.serial.txt
+mv -T -- "$new" "$folder/ca.serial.txt" || die "ca.serial.txt cannot be put into $folder"
+flush "$folder"
+printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
+  ].join("\n");
+}
+
+/** Puts a folder that is not there yet into another one. */
+export function takeFolder(options: Omit<DeliveredArchive, "digest"> & { folder: string; name: string }): string {
+  return [
+    prepareScratch(options),
+    sh`new=$scratch/unpacked/${options.root}/${options.name}; place=$folder/${options.name}
+die() { printf '%s; copy it to %s on this host by hand, and run this again\n' "$*" "$place" >&2; exit 1; }`,
+    unpackArchive(options),
+    String.raw`[ -d "$new" ] || die "it is not in what arrived"
+flush_unpacked
+[ -e "$place" ] || mv -T -- "$new" "$place" || die "it cannot be put into $folder"
+flush "$folder"`,
+  ].join("\n");
+}
+
+/** What is needed to prove an authority. */
+const prepareProof = (options: Omit<DeliveredArchive, "digest"> & { folder: string }): string =>
+  [
+    prepareScratch(options),
+    String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not there"
+[ -s "$folder/ca.crt" ] || die "$folder/ca.crt, which the cluster trusts, is not there"
+mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
+  ].join("\n");
+
+/** Makes a scratch folder inside the target, so that moves are atomic; first removes those of killed runs. */
+function prepareScratch(options: Omit<DeliveredArchive, "digest"> & { folder: string }): string {
+  return [
+    sh`set -u; umask 077
+folder=${options.folder}; run=${options.run}; scratch=$folder/.openshift-masters-authority.${options.run}`,
+    String.raw`die() { printf '%s\n' "$*" >&2; exit 1; }
+clean() { rm -rf -- "$folder"/.openshift-masters-authority.*; }
+[ -d "$folder" ] || die "$folder is not there"
+${atScriptEnd("clean")}
+clean && mkdir -- "$scratch" "$scratch/unpacked" || die "$folder cannot be written"
+${flushShell}
+flush_unpacked() { find "$scratch/unpacked" -exec sh -c ${quote(`${flushShell}; flush "$@"`)} flush {} + || sync; }
+keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
+    k=$folder/$1.before-$run; n=0
+    while [ -e "$k" ] || [ -L "$k" ]; do n=$((n + 1)); k=$folder/$1.before-$run.$n; done
+    mv -T -- "$folder/$1" "$k" || die "the old $1 cannot be kept"
+  fi; }`,
+    tarAttributesShell,
+  ].join("\n");
+}
+
+/** Refuses symbolic links, which could lead out of the folder. Hard links cannot: tar resolves them inside it. */
+const unpackArchive = (options: Omit<DeliveredArchive, "digest">): string =>
+  [
+    sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
+( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${options.gzip ? "-xzf" : "-xf"} - ${options.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "the archive cannot be unpacked"; }`,
+    String.raw`odd=$(find "$scratch/unpacked" -mindepth 1 ! -type f ! -type d -print | head -n 1)
+[ -z "$odd" ] || die "the archive holds something that is no file and no folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
+  ].join("\n");
+
+/** A throw-away key and request, with a configuration of their own: openssl's may be missing, or ask questions. */
+const makeRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
+HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
+name=openshift-masters-proof-$run
+said() { tail -n 4 said | cut -c 1-300 >&2; die "$*"; }
+printf '[req]\ndistinguished_name=dn\nprompt=no\n[dn]\nCN=%s\n' "$name" >request.cnf
+openssl req -new -newkey rsa:2048 -nodes -config request.cnf -keyout key -out request </dev/null >said 2>&1 || said "a throw-away request cannot be made"
+prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/null && [ "$(cat said)" = "certificate: OK" ] || said "a certificate that it signed is not one of the cluster's (openssl verify -CAfile $folder/ca.crt)"
+  openssl x509 -in certificate -noout -subject 2>/dev/null | grep -qF -- "$name" && [ "$(openssl x509 -in certificate -noout -pubkey)" = "$(openssl req -in request -noout -pubkey)" ] || die "what it signed is not what was asked for"; }`;
+
+/**
+ * As openshift-ansible signs: `openssl ca` with the authority's own openssl.cnf, but on copies of index and serial. A
+ * section that comes again adds to the first one and its values win, so that no path in the file counts.
+ */
+const proveEtcdAuthority = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
+if [ -f "$new/ca/openssl.cnf" ]; then
+  section=$(sed -n 's/^[[:space:]]*\[[[:space:]]*\(etcd_ca\)[[:space:]]*\].*/\1/p' "$new/ca/openssl.cnf" | head -n 1)
+  [ -n "$section" ] || section=$(sed -n 's/^[[:space:]]*default_ca[[:space:]]*=[[:space:]]*\([A-Za-z0-9_.-]*\).*/\1/p' "$new/ca/openssl.cnf" | tail -n 1)
+  [ -n "$section" ] || die "its openssl.cnf has neither a section etcd_ca nor a default_ca"
+  mkdir signed && cp -- "$new/ca/serial" serial && cp -- "$new/ca/index.txt" index.txt || die "its serial or index.txt is missing"
+  [ ! -f "$new/ca/index.txt.attr" ] || cp -- "$new/ca/index.txt.attr" index.txt.attr
+  { cat -- "$new/ca/openssl.cnf"; printf '\n[ %s ]\ndir = .\ndatabase = index.txt\nserial = serial\nnew_certs_dir = signed\ncertificate = %s\nprivate_key = %s\nRANDFILE = random\n' "$section" ca.crt ca.key; } >signing.cnf
+  ln -s -- "$new/ca/ca.crt" ca.crt && ln -s -- "$new/ca/ca.key" ca.key || die "$scratch cannot be written"
+  openssl ca -batch -notext -config signing.cnf -name "$section" -days 1 -in request -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl ca)"
+else
+  serial=$(tr -d '[:space:]' <"$new/ca/serial")
+  openssl x509 -req -sha256 -in request -CA "$new/ca/ca.crt" -CAkey "$new/ca/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
+fi
+prove`;
+
+/** The CA's certificate and key are on every master; what was handed over is its serial. */
+const proveOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
+serial=$(tr -d '[:space:]' <"$new")
+openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
+prove`;

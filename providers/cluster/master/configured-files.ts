@@ -1,0 +1,100 @@
+/** The files that a master-config.yaml refers to, by the item that they belong to. */
+import { mapValues } from "../../formats/collections.ts";
+import { parseMasterSettings } from "../../formats/master-config-diff.ts";
+import type { FileItemName } from "./compared-items.ts";
+
+/** Absolute paths. */
+export interface ItemFiles {
+  /** Their certificates are public, and are read. */
+  readonly certificates: readonly string[];
+  /** Only a hash of these leaves the host. */
+  readonly secrets: readonly string[];
+}
+
+export interface ConfiguredFiles {
+  readonly items: Readonly<Record<FileItemName, ItemFiles>>;
+  /** The API's client certificate for aggregated APIs, which the front-proxy CA must have issued, and its key. */
+  readonly proxyClient: ItemFiles;
+}
+
+/** Limits the work on a host, whatever the file says. */
+const mostFilesPerSetting = 100;
+
+/** The values at a path of keys. Lists on the way are searched item by item. */
+function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
+  if (Array.isArray(value)) return value.flatMap((item) => valuesAt(item, keys));
+  const [key, ...rest] = keys;
+  if (key === undefined) return [value];
+  const isThere = typeof value === "object" && value !== null && Object.hasOwn(value, key);
+  return isThere ? valuesAt((value as Record<string, unknown>)[key], rest) : [];
+}
+
+const providerKeys = (keys: string): string[] =>
+  keys.split(" ").map((key) => `oauthConfig.identityProviders.provider.${key}`);
+
+/** The API resolves relative paths against the folder of its configuration. */
+const configFolder = "/etc/origin/master";
+
+const apiArguments = "kubernetesMasterConfig.apiServerArguments";
+
+/** For a file that every master has, openshift-ansible's name is taken if the setting is missing. */
+export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
+  const settings = parseMasterSettings(masterConfig);
+  const paths = (keys: string | readonly string[], ...usual: readonly string[]): string[] => {
+    const names = [keys]
+      .flat()
+      .flatMap((key) => valuesAt(settings, key.split(".")))
+      .filter((name): name is string => typeof name === "string" && /^[^\0\n\p{Surrogate}]{1,1024}$/u.test(name));
+    const all = (names.length > 0 ? names : usual).map((name) =>
+      name.startsWith("/") ? name : `${configFolder}/${name}`,
+    );
+    return [...new Set(all)].slice(0, mostFilesPerSetting);
+  };
+  const signer = "controllerConfig.serviceServingCert.signer";
+  const items: Record<FileItemName, Partial<ItemFiles>> = {
+    "front-proxy-ca": { certificates: paths("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },
+    "service-signer": {
+      certificates: paths(`${signer}.certFile`, "service-signer.crt"),
+      secrets: paths(`${signer}.keyFile`, "service-signer.key"),
+    },
+    "ca-bundle": {
+      certificates: paths(
+        ["serviceAccountConfig.masterCA", "oauthConfig.masterCA", "kubeletClientInfo.ca"],
+        "ca-bundle.crt",
+      ),
+    },
+    "service-account-keys": {
+      secrets: [
+        ...paths("serviceAccountConfig.privateKeyFile", "serviceaccounts.private.key"),
+        ...paths("serviceAccountConfig.publicKeyFiles", "serviceaccounts.public.key"),
+      ],
+    },
+    "session-secrets": { secrets: paths("oauthConfig.sessionConfig.sessionSecretsFile") },
+    "encryption-config": { secrets: paths(`${apiArguments}.experimental-encryption-provider-config`) },
+    "identity-files": {
+      certificates: paths(providerKeys("ca clientCA certFile")),
+      secrets: paths(
+        providerKeys("file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile"),
+      ),
+    },
+    "named-certificates": {
+      certificates: paths("servingInfo.namedCertificates.certFile"),
+      secrets: paths("servingInfo.namedCertificates.keyFile"),
+    },
+  };
+  return {
+    items: mapValues(items, (files) => ({ certificates: [], secrets: [], ...files })) as ConfiguredFiles["items"],
+    proxyClient: {
+      certificates: paths("aggregatorConfig.proxyClientInfo.certFile", "aggregator-front-proxy.crt"),
+      secrets: paths("aggregatorConfig.proxyClientInfo.keyFile", "aggregator-front-proxy.key"),
+    },
+  };
+}
+
+export function allConfiguredFiles({ items, proxyClient }: ConfiguredFiles): ItemFiles {
+  const all = (kind: keyof ItemFiles): string[] => Object.values(items).flatMap((files) => files[kind]);
+  return {
+    certificates: [...new Set([...all("certificates"), ...proxyClient.certificates])],
+    secrets: [...new Set(all("secrets"))],
+  };
+}

@@ -1,0 +1,86 @@
+/** The images that a master's node needs, as a remaining master has them, and the commands that pull them. */
+import { sh } from "../../formats/text/quote.ts";
+import { clusterShell } from "../api/oc-environment.ts";
+import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
+import { sdnNamespace } from "../api/sdn.ts";
+import { type Unknown, partLines } from "../host/facts.ts";
+import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { nodeServiceUnits } from "../paths.ts";
+import { repositoryOfImage } from "./pod-mounts.ts";
+
+export type ImageTool = "docker" | "crictl";
+
+/** Sets `$runtime` to the host's ImageTool, and defines `inspect IMAGE`. */
+export const imageShell = `if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
+  runtime=crictl; inspect() { timeout 20 crictl inspecti "$1"; }
+else runtime=docker; inspect() { timeout 20 docker inspect --type=image "$1"; }; fi`;
+
+export const isImageName = (text: string): boolean => /^\w[\w./:@-]{0,399}$/.test(text);
+
+export interface NodeImages {
+  /** The kubelet's image for pod sandboxes; absent if it sets none. */
+  readonly pod?: string;
+  /** Those of the DaemonSets that openshift-ansible runs on every node. */
+  readonly daemons: readonly string[];
+}
+
+const nodeDaemonSets = ["sdn", "ovs", "sync"];
+
+const { word, field, within, each } = rowTemplate;
+
+const daemonSetRow =
+  within(".metadata", field("name", word(".name"))) +
+  within(".spec .template .spec", each(".containers", field("image", word(".image"))));
+
+/** The kubelet's argument has `imageConfig.format` with its variables expanded, or the value that overrides it. */
+export const nodeImagesProbe = (): string =>
+  scriptInParts(`${clusterShell}
+sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
+  pid=$(systemctl show -p MainPID "$unit.service" | cut -d = -f 2)
+  [ ! -r "/proc/$pid/cmdline" ] || tr '\\0' '\\n' <"/proc/$pid/cmdline" | sed -n 's/^--pod-infra-container-image=/row\\&image=/p'
+done; echo end; }
+part sandbox sandbox
+for namespace in ${sdnNamespace} openshift-node; do
+  checked daemonsets o get daemonsets.apps -n "$namespace" -o ${rowsFormat(daemonSetRow)}
+done`);
+
+export function parseNodeImages(stdout: string): NodeImages | Unknown {
+  const rows = readRows(stdout, "daemonsets");
+  if ("unknown" in rows) return rows;
+  const imagesIn = (row: URLSearchParams): string[] => row.getAll("image").filter(isImageName);
+  const pod = rows("sandbox", imagesIn).flat().at(-1);
+  const daemons = rows("daemonsets", (row) => (nodeDaemonSets.includes(row.get("name") ?? "") ? imagesIn(row) : []));
+  return { ...(pod !== undefined && { pod }), daemons: [...new Set(daemons.flat())].slice(0, 20) };
+}
+
+/** One part for each image, named by its position. The tools' formats differ, so only the references are kept. */
+export const digestsProbe = (images: readonly string[]): string =>
+  scriptInParts(`${imageShell}
+digests() { inspect "$1" 2>/dev/null | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
+${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); done`}`);
+
+/** Image → `repository@sha256:…`. An image that was loaded from a file has no digest. */
+export function parseDigests(stdout: string, images: readonly string[]): Map<string, string> {
+  const parts = answerParts(stdout);
+  return new Map(
+    images.flatMap((image, at) => {
+      const repository = repositoryOfImage(image);
+      // docker prefixes a short name with the registry that it came from
+      const pinned = partLines(parts.get(String(at))).find(
+        (line) =>
+          isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
+      );
+      return pinned === undefined ? [] : [[image, pinned] as const];
+    }),
+  );
+}
+
+export const isPinnedImage = (image: string): boolean => image.includes("@");
+
+/** crictl cannot tag; openshift-ansible installs skopeo with CRI-O. @param pinned the same image by its digest */
+export function pullCommand(tool: ImageTool, image: string, pinned: string | undefined): string {
+  if (pinned === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
+  return tool === "docker"
+    ? sh`docker pull ${pinned} && docker tag ${pinned} ${image}`
+    : sh`skopeo copy ${`docker://${pinned}`} ${`containers-storage:${image}`}`;
+}

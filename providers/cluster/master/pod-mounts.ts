@@ -1,0 +1,69 @@
+/**
+ * The files that a master's static pods mount, and their images. Manifests are not trusted: only plain absolute paths
+ * count.
+ */
+import { parseAllDocuments } from "yaml";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { isInVolumeFolder } from "../paths.ts";
+
+export interface PodMounts {
+  /** Absolute paths to be saved, sorted. */
+  readonly saved: readonly string[];
+  /** Paths that are not, each with the reason: `/var/lib/etcd (etcd's data: the snapshot holds it)`. */
+  readonly leftOut: readonly string[];
+}
+
+/** Paths that no backup saves, and why; the first that fits counts. */
+const notBackedUp: readonly [prefix: RegExp, why: string][] = [
+  [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
+  [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
+  [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs: packages bring them"],
+  [/^\/(?:dev|proc|run|sys|tmp|var\/run|var\/tmp)(\/|$)/, "of the running system"],
+  [/^\/var\/log(\/|$)/, "logs"],
+  [/^\/var\/lib\/(?:docker|containers|containerd|kubelet)(\/|$)/, "containers' data"],
+  [/^\/$/, "the whole file system"],
+];
+
+/** @param manifests texts of static pod manifests; what is no YAML mounts nothing */
+export function mountsOf(manifests: readonly string[]): PodMounts {
+  const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
+  const judged = paths.map((path) => ({ path, why: reasonAgainst(path) }));
+  return {
+    saved: judged.filter(({ why }) => why === "").map(({ path }) => path),
+    leftOut: judged.filter(({ why }) => why !== "").map(({ path, why }) => `${escapeControls(path)} (${why})`),
+  };
+}
+
+function reasonAgainst(path: string): string {
+  if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "no plain absolute path";
+  if (isInVolumeFolder(path)) return "containers' data";
+  return notBackedUp.find(([prefix]) => prefix.test(path))?.[1] ?? "";
+}
+
+function hostPaths(manifest: string): string[] {
+  try {
+    return parseAllDocuments(manifest).flatMap((document) => {
+      const { spec } = (document.toJS({ maxAliasCount: 10 }) ?? {}) as { spec?: { volumes?: unknown } };
+      const volumes = Array.isArray(spec?.volumes) ? (spec.volumes as unknown[]) : [];
+      return volumes.flatMap((volume) => {
+        const path = (volume as { hostPath?: { path?: unknown } } | null)?.hostPath?.path;
+        return typeof path === "string" ? [path === "/" ? path : path.replace(/\/+$/, "")] : [];
+      });
+    });
+  } catch {
+    return [];
+  }
+}
+
+/** The paths of `more` that lie outside all `paths`. */
+export const pathsBeyond = (paths: readonly string[], more: readonly string[]): string[] =>
+  more.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
+
+/** The images that these manifests name, each once. */
+export function imagesOf(manifests: readonly string[]): string[] {
+  const found = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);
+  return [...new Set(found.map(([, image = ""]) => image))];
+}
+
+/** An image's name without its tag or digest. */
+export const repositoryOfImage = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");

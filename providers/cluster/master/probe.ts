@@ -1,0 +1,97 @@
+/** What is asked of a host in one go, as a script that answers in parts. */
+import { quote } from "../../formats/text/quote.ts";
+import { etcdQuestions, etcdShell } from "../etcd/shell.ts";
+import { scriptInParts } from "../host/framed-output.ts";
+import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../paths.ts";
+import { authorityShell } from "./ca-shell.ts";
+import { certificatesShell } from "./certificates.ts";
+
+/**
+ * Flannel's file and service, with the units that restart with it. `stale`: it was started before its file was written,
+ * as a killed run leaves it.
+ */
+const flannelProbe = `
+file flanneld ${masterPaths.flanneld}
+part service:flanneld systemctl show -p LoadState -p ActiveState -p UnitFileState -p RequiredBy -p BoundBy -p ConsistsOf flanneld.service
+stale() { at=$(systemctl show -p ActiveEnterTimestamp flanneld.service | cut -d= -f2); [ -n "$at" ] || return 0
+  [ "$(stat -Lc %Y ${masterPaths.flanneld} 2>/dev/null || echo 0)" -gt "$(date -d "$at" +%s)" ] && echo stale; true; }
+part stale:flanneld stale
+`;
+
+/**
+ * `started PORT…` prints `port pid start` for each port that somebody listens on, the start in seconds since the epoch;
+ * `port 0 0` where ss names no process.
+ */
+const listenersShell = String.raw`
+started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n = split(ports, port, " ") }
+  { at = $4; sub(/.*:/, "", at); for (i = 1; i <= n; i++) if (at == port[i]) {
+      listens[i] = 1; if (!(i in pid) && match($0, /pid=[0-9]+/)) pid[i] = substr($0, RSTART + 4, RLENGTH - 4) } }
+  END { for (i = 1; i <= n; i++) if (i in listens) print port[i], (i in pid) ? pid[i] : 0 }' | while read -r port pid; do
+    age=; [ "$pid" = 0 ] || age=$(ps -o etimes= -p "$pid")
+    if [ -n "$age" ]; then echo "$port $pid $((now - age))"; else echo "$port 0 0"; fi; done; }
+`;
+
+/**
+ * An edit that restarts no API keeps the file's modification time, and so does its kept copy. The API has read the first
+ * such copy that was made after it started.
+ */
+const configAtStartShell = `config=${masterPaths.masterConfig}
+since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
+[ "\${since:-0}" = 0 ] || [ "$(stat -Lc %Z $config 2>/dev/null || echo 0)" -lt "$since" ] || {
+  copy=$(stat -c '%.9Z %.9Y %n' "$config".before-[0-9]* 2>/dev/null | sort -n |
+    awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
+  [ -z "$copy" ] || file config-at-start "$copy"; }`;
+
+/** Lines that the file of finished operations keeps. */
+export const mostFinishedLines = 1000;
+
+/** Everything a master knows of itself: files, static pods, its etcd member, its API, its services. Reads only. */
+export function masterProbe(options: { address: string; backupDirectory: string }): string {
+  return scriptInParts(`${identityProbe}${apiPortShell}${listenersShell}
+# a name server that is away must not hold up everything else
+part full-name timeout 2 hostname -f
+part addresses hostname -I
+file etcd.conf ${masterPaths.etcdConf}
+file master-config ${masterPaths.masterConfig}
+file master.env ${masterPaths.masterEnv}
+${flannelProbe}
+file manifest ${masterPaths.pods}/etcd.yaml
+${staticPodManifests.map((name) => `file mounts:${name} ${masterPaths.pods}/${name}`).join("\n")}
+part pods ls -A ${masterPaths.pods}
+part disabled ls -A ${masterPaths.disabled}
+changed() { stat -Lc %Y ${masterPaths.masterConfig} ${masterPaths.masterEnv} 2>/dev/null | sort -n | tail -n 1; }
+part config-mtime changed
+data() { [ ! -e ${masterPaths.etcdData} ] || echo there; }
+part etcd-data data
+finished() { [ ! -f ${masterPaths.finished} ] || tail -c 131072 ${masterPaths.finished}; }
+part finished finished
+port=$(api_port)
+value api-port "$port"
+listening=$(started 2379 "$port" 8444)
+value started "$listening"
+${configAtStartShell}
+${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
+free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
+part free free ${quote(options.backupDirectory)}
+${authorityShell}
+part authority authority
+part trust trust
+part signers ls -d ${signerFolders.join(" ")}
+part openssl command -v openssl
+${certificatesShell}
+part certificates certificates
+${readinessShell("ready")}
+part ready ready
+${etcdShell(options.address)}
+value via $via
+checked etcdctl e3 version
+listens() { command -v ss >/dev/null 2>&1 || return 0; case $(ss -ltn "sport = :$1" 2>/dev/null) in *:"$1"*) ;; *) return 1 ;; esac; }
+if [ $via != none ] && listens 2379; then
+${etcdQuestions}
+checked v2 e2 ls /
+fi`);
+}
+
+/** An application node: flannel's file and service. */
+export const nodeProbe = (): string => scriptInParts(`${identityProbe}${flannelProbe}`);

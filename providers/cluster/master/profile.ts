@@ -1,0 +1,82 @@
+/** What is read on a master to compare it with its peers. The hashes are kept in memory, and never shown or stored. */
+import { sh } from "../../formats/text/quote.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { type Unknown, partText, partWord } from "../host/facts.ts";
+import { answerParts, scriptInParts } from "../host/framed-output.ts";
+import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
+import type { ConfiguredFiles, ItemFiles } from "./configured-files.ts";
+import { imageShell } from "./images.ts";
+
+export interface ProfileQuery extends ItemFiles {
+  readonly images: readonly string[];
+  /** These files, and all in these folders, are read from the archive that is going to restore them. */
+  readonly restored?: { readonly archive: string; readonly paths: readonly string[] };
+}
+
+/** By path. A file that is missing has no entry. */
+export interface FileContents {
+  readonly certificates: Readonly<Record<string, readonly CertificateSummary[]>>;
+  readonly hashes: Readonly<Record<string, string>>;
+}
+
+export interface ProfileFacts extends FileContents {
+  /** The ids of the images that the host has, by their names. */
+  readonly images: Readonly<Record<string, string>>;
+  /** With its version; empty if rpm does not know it. */
+  readonly nodePackage: string;
+}
+
+export interface MasterProfile extends ProfileFacts {
+  readonly files: ConfiguredFiles;
+}
+
+/** The hash ignores what an editor may change: a byte order mark, comment lines and white space. */
+const secretHashShell = String.raw`hash_of() { sed -e '1s/^\xEF\xBB\xBF//' -e '/^[[:space:]]*#/d' <"$1" | tr -d ' \t\r\n' | sha256sum; }`;
+
+/** The same hash as on a host. */
+export function hashOfSecret(bytes: Buffer): string {
+  const lines = bytes
+    .toString("latin1")
+    .replace(/^\xEF\xBB\xBF/, "")
+    .split("\n");
+  const kept = lines.filter((line) => !/^[ \t\r\v\f]*#/.test(line)).join("");
+  return sha256Hex(Buffer.from(kept.replace(/[ \t\r]/g, ""), "latin1"));
+}
+
+export function profileProbe({ certificates, secrets, images }: ProfileQuery): string {
+  return scriptInParts(`${secretHashShell}
+${onlyCertificatesShell}
+certificates_of() { only_certificates <"$1"; }
+each_file() { kind=$1 read=$2 n=0; shift 2; for path; do [ ! -f "$path" ] || part "$kind:$n" "$read" "$path"; n=$((n + 1)); done; }
+${sh`each_file certificate certificates_of ${certificates}
+each_file secret hash_of ${secrets}`}
+${imageShell}
+image_id() { inspect "$1" 2>/dev/null | grep -io '"id": *"[^"]*"' | head -n 1; }
+each_image() { n=0; for image; do part "image:$n" image_id "$image"; n=$((n + 1)); done; }
+${sh`each_image ${images}`}
+part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-openshift-node origin-node`);
+}
+
+export function parseProfile(stdout: string, query: ProfileQuery): ProfileFacts | Unknown {
+  const parts = answerParts(stdout);
+  if (!parts.has("package")) return { unknown: "its answer was cut off" };
+  const read = <T>(kind: string, names: readonly string[], parse: (text: string) => T | undefined): Record<string, T> =>
+    Object.fromEntries(
+      names.flatMap((name, at) => {
+        const value = parts.has(`${kind}:${at}`) ? parse(partText(parts.get(`${kind}:${at}`))) : undefined;
+        return value === undefined ? [] : [[name, value]];
+      }),
+    );
+  const unread = query.secrets.find(
+    (_path, at) => parts.has(`secret:${at}`) && !/^[0-9a-f]{64} +-$/.test(partWord(parts.get(`secret:${at}`))),
+  );
+  if (unread !== undefined) return { unknown: `${unread} could not be read` };
+  const firstHash = (text: string): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];
+  return {
+    certificates: read("certificate", query.certificates, summarizeCertificates),
+    hashes: read("secret", query.secrets, firstHash),
+    images: read("image", query.images, firstHash),
+    nodePackage:
+      /^(?:atomic-openshift|origin)-node-\d[\w.+~-]{0,100}$/m.exec(partText(parts.get("package")))?.[0] ?? "",
+  };
+}

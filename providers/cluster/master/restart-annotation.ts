@@ -1,0 +1,54 @@
+/**
+ * The annotation that restarts a static pod. Any change of a manifest gives the pod a new UID, and the kubelet starts a
+ * new pod at once. `master-restart` stops the container instead, which counts as a crash and is followed by a back-off.
+ */
+import { type YAMLMap, isMap, isScalar, parseDocument } from "yaml";
+import { sortedKeysJson } from "../../formats/collections.ts";
+import { eolOf, splitLines } from "../../formats/text/lines.ts";
+import { masterPaths } from "../paths.ts";
+
+export const apiManifestPath = `${masterPaths.pods}/apiserver.yaml`;
+
+export const restartAnnotation = "openshift-masters/restarted";
+
+/** The host's time in seconds since the epoch, then the run, so that no two restarts have the same value. */
+export const restartValue = (time: number, run: string): string => `${time}-${run}`;
+
+/** When the last restart was requested, by the host's clock; 0 if never. */
+export const restartRequestedAt = (manifest: string): number =>
+  Number(new RegExp(`^ +${restartAnnotation}: *["']?(\\d{1,12})-`, "m").exec(manifest)?.[1] ?? 0);
+
+/** Sets the annotation, and keeps every other byte. Undefined for a manifest that is not block-style YAML. */
+export function withRestartAnnotation(manifest: string, value: string): string | undefined {
+  const document = parseDocument(manifest, { logLevel: "silent" });
+  const metadata: unknown = document.errors.length === 0 ? document.get("metadata", true) : undefined;
+  if (!isBlockMap(metadata)) return undefined;
+  const edited = editMetadata(manifest, metadata, JSON.stringify(value));
+  if (edited === undefined) return undefined;
+  document.setIn(["metadata", "annotations", restartAnnotation], value);
+  const result = parseDocument(edited, { logLevel: "silent" });
+  return result.errors.length === 0 && sortedKeysJson(result.toJS()) === sortedKeysJson(document.toJS())
+    ? edited
+    : undefined;
+}
+
+const isBlockMap = (node: unknown): node is YAMLMap => isMap(node) && node.flow !== true && node.items.length > 0;
+
+function editMetadata(text: string, metadata: YAMLMap, quoted: string): string | undefined {
+  const line = `${restartAnnotation}: ${quoted}`;
+  if (!metadata.has("annotations")) return insertFirst(text, metadata, ["annotations:", `  ${line}`]);
+  const annotations: unknown = metadata.get("annotations", true);
+  if (!isBlockMap(annotations)) return undefined;
+  const earlier: unknown = annotations.get(restartAnnotation, true);
+  if (earlier === undefined) return insertFirst(text, annotations, [line]);
+  const [from, to] = (isScalar(earlier) && earlier.range) || [];
+  return from === undefined ? undefined : text.slice(0, from) + quoted + text.slice(to);
+}
+
+/** Inserts lines in front of a map's first key, with that key's indentation. */
+function insertFirst(text: string, map: YAMLMap, lines: readonly string[]): string {
+  const [key = 0] = map.range ?? [];
+  const start = text.lastIndexOf("\n", key) + 1;
+  const [indent, eol] = [text.slice(start, key), eolOf(splitLines(text))];
+  return text.slice(0, start) + lines.map((line) => indent + line + eol).join("") + text.slice(start);
+}

@@ -1,0 +1,154 @@
+/** Derives the change that planners work with from the open operations of a ledger. */
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
+import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
+import { declaredHosts } from "../../formats/settings.ts";
+import {
+  type ChangeHost,
+  type HostOperations,
+  type LostRoles,
+  type ReturningMaster,
+  type UncleanedHost,
+  hostNamesOf,
+  logInsOf,
+  removedMembers,
+  retiredMasters,
+} from "../model/change-hosts.ts";
+import { ownLogInOf } from "../model/logins.ts";
+import { withNamesOfNodes } from "../model/nodes.ts";
+import type { Change } from "../model/world.ts";
+import {
+  type HostRecord,
+  type Ledger,
+  type Operation,
+  type Removal,
+  type ReturnOperation,
+  fieldOf,
+  isReturn,
+  listOperations,
+  masterRoles,
+  operationRoles,
+  operationsOn,
+  retirementIn,
+  updateOperations,
+  withField,
+  withOperations,
+} from "./ledger.ts";
+import { sharedBalancerState } from "./shared-balancers.ts";
+
+const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles });
+
+const returningMaster = (operation: ReturnOperation): ReturningMaster => {
+  const { left, wasOut, machine, marks, egress, source, lostMember } = operation;
+  const optional = {
+    ...(marks && { marks }),
+    ...(egress && { egress }),
+    ...(lostMember !== undefined && { lostMember }),
+  };
+  return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
+};
+
+/** An undefined field is left out. */
+const defined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
+  filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
+
+function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
+  const [master, etcd, node] = operationRoles.map((role) =>
+    operations[role]?.state === "open" ? operations[role] : undefined,
+  );
+  const isReturning = isReturn(master) && !master.listsOnly;
+  const member = etcd?.direction === "out" ? { ...asHost(etcd), ...(etcd.listsOnly && { roles: [] }) } : undefined;
+  return defined<HostOperations>({
+    removal: master?.direction === "out" ? asHost(master) : member,
+    nodeRemoval: node && asHost(node),
+    return: isReturning ? returningMaster(master) : undefined,
+    rejoin: etcd?.direction === "in" || undefined,
+    adoption:
+      master?.direction === "in" && !isReturning ? { after: isReturn(master) ? "return" : "scale-up" } : undefined,
+  });
+}
+
+const openRemovalsOf = ({ operations = {} }: HostRecord): Removal[] =>
+  operationRoles.flatMap((role) => {
+    const operation = operations[role];
+    return operation?.direction === "out" && operation.state === "open" ? [operation] : [];
+  });
+
+const isWaitingAdoption = (operation: Operation | undefined): boolean =>
+  operation?.state === "waiting" && operation.direction === "in" && operation.source === "scale-up";
+
+const lostRolesOf = ({ node, operations = {} }: HostRecord, isDeclaredMaster: boolean): LostRoles =>
+  defined<LostRoles>({
+    master: operations.master?.direction === "out" && !isDeclaredMaster ? operations.master.address : undefined,
+    etcd: operations.etcd?.direction === "out" ? asHost(operations.etcd) : undefined,
+    node: operations.node !== undefined && operations.node.state !== "superseded" ? node : undefined,
+  });
+
+function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
+  const { role, removal } = retirementIn(record) ?? {};
+  if (removal === undefined || removal.hostsCleaned) return undefined;
+  const names = role === "node" ? { node: record.node?.node, others: record.node?.others ?? [] } : record.names;
+  const logIn = role === "node" ? record.node?.logIn : record.logIn;
+  return { id: removal.id, host: asHost(removal), ...(names && { names }), ...(logIn && { logIn }) };
+}
+
+/** @param masters in place of those of the configuration */
+export function changeOf(
+  ledger: Ledger,
+  { settings, removals }: Pick<Change, "settings" | "removals">,
+  masters: HostAddresses = addressesOf(settings.masters),
+): Change {
+  const declared = declaredHosts(settings, masters);
+  // steps follow this order: the control plane leaves before the nodes
+  const controlPlane = filterKeys(ledger.hosts, (_name, { operations }) => operations?.node?.state !== "open");
+  const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...controlPlane, ...ledger.hosts }, (_host, name) => {
+    const record = ownValue(ledger.hosts, name) ?? {};
+    const [line, operations] = [ownValue(declared, name), openOperationsOf(record)];
+    const keeps = line && operations.rejoin ? { ...line, roles: line.roles.filter((role) => role !== "etcd") } : line;
+    const isControlPlane = [line, operations.removal].some((host) => host && hasAnyRole(host, ["master", "etcd"]));
+    const hasLine = Object.hasOwn(masters, name) || Object.hasOwn(settings.etcd.hosts, name);
+    const ownLogIn = hasLine || operations.removal ? ownLogInOf(settings, name) : undefined;
+    const lastLogIn = operations.removal && !hasLine ? record.logIn : undefined;
+    return defined<ChangeHost>({
+      keeps: operations.return ? undefined : keeps,
+      operations,
+      lost: lostRolesOf(record, Object.hasOwn(masters, name)),
+      sharedBalancer: sharedBalancerState(name, ledger, settings),
+      dependents: openRemovalsOf(record).find((removal) => removal.dependents)?.dependents,
+      uncleaned: settings.etcHosts === "clean" && line === undefined ? uncleanedHostOf(record) : undefined,
+      isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
+      machine: operations.removal && !hasLine ? record.identity?.machine : undefined,
+      // the names of a host that has left may be another host's by now
+      names: isControlPlane || operations.return ? record.names : undefined,
+      logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
+    });
+  });
+  const finishes = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
+  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals };
+  return withNamesOfNodes(change, hostNamesOf(change));
+}
+
+/** The ledger in which nothing is worked on. */
+export const withNothingOpen = (ledger: Ledger): Ledger =>
+  updateOperations(ledger, ({ operation }) => (operation.state === "open" ? { state: "waiting" } : undefined));
+
+/** The ledger in which these masters are being retired, without a decision. For questions, never for a whole run. */
+export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger =>
+  withOperations(ledger, "master", {
+    ...operationsOn(ledger, "master"),
+    ...mapValues(masters, (address): Operation<"master"> => ({
+      id: "undecided",
+      address,
+      roles: masterRoles,
+      state: "open",
+      direction: "out",
+    })),
+  });
+
+/** Remembers the other names and the SSH settings of the change's hosts. Those of hosts that have left stay. */
+export function withNamesOf(ledger: Ledger, change: Change): Ledger {
+  const left = { ...retiredMasters(change), ...removedMembers(change) };
+  const ofLeft = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
+  const named = withField(ledger, "names", { ...ofLeft(fieldOf(ledger, "names")), ...hostNamesOf(change) });
+  return withField(named, "logIn", { ...ofLeft(fieldOf(ledger, "logIn")), ...logInsOf(change) });
+}

@@ -1,0 +1,48 @@
+/**
+ * The ends of operations. Preflight runs first and cannot read the last resource's state, so the last step of a run
+ * writes them into a file on every master. The file can only close an operation, and a missing one refuses nothing.
+ */
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { stayingMasters } from "../model/change-hosts.ts";
+import type { Step } from "../model/step.ts";
+import type { Change, World } from "../model/world.ts";
+import { type Ledger, updateOperations } from "./ledger.ts";
+
+declare module "../model/step.ts" {
+  interface Steps {
+    /** The ids differ between a preview and its `up`, so the plan does not show them. */
+    "record-end": { readonly ids: readonly string[] };
+  }
+}
+
+/** The line of an operation that left hosts behind. */
+const followUpLine = (id: string): string => `${id}+follow-up`;
+
+export const hostsCleanedLine = (id: string): string => `${id}+etc-hosts`;
+
+export const endLines = (ids: readonly string[], hasFollowUp: boolean): string[] =>
+  ids.map((id) => (hasFollowUp ? followUpLine(id) : id));
+
+export function planEnd(change: Change): Step[] {
+  const [host] = stayingMasters(change);
+  const { finishes: ids = [] } = change;
+  if (host === undefined || ids.length === 0) return [];
+  const title = `record the end of this change in ${masterPaths.finished} on every master`;
+  return [{ do: "record-end", host, ids, title }];
+}
+
+/** The lines that any declared master has. */
+export const recordedLines = ({ hosts }: World, { settings }: Change): Set<string> =>
+  new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
+
+/** Closes the operations whose end a declared master has recorded. */
+export function withRecordedEnds(ledger: Ledger, world: World, change: Change): Ledger {
+  const lines = recordedLines(world, change);
+  return updateOperations(ledger, ({ operation: { id, state } }) => {
+    if (state === "superseded") return undefined;
+    const cleaned = lines.has(hostsCleanedLine(id)) ? ({ hostsCleaned: true } as const) : {};
+    if (lines.has(id)) return { ...cleaned, state: "ended" };
+    return lines.has(followUpLine(id)) ? { ...cleaned, followUp: true } : cleaned;
+  });
+}

@@ -1,0 +1,133 @@
+/** Derives a ledger from the keys of state format 1 (commit 3785390) and format 2 (commit b761816e). */
+import { z } from "zod";
+import { nodeMarksSchema } from "../../cluster/api/node-labels.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import {
+  type Ledger,
+  type Operation,
+  type Operations,
+  emptyLedger,
+  identitySchema,
+  logInSchema,
+  masterRoles,
+  namesSchema,
+  nodeBindingSchema,
+  returnSchema,
+  rolesSchema,
+  timeSchema,
+  withDeclaredLines,
+  withField,
+  withOperations,
+} from "./ledger.ts";
+
+const byName = <T extends z.ZodType>(value: T) => z.record(z.string(), value).default({});
+const names = z.array(z.string()).default([]);
+const returning = returnSchema.extend({ address: z.string(), roles: rolesSchema, anew: z.literal(true).optional() });
+
+/** Only Preflight stored `known`, `knownNodes` and the keys that start with `begun`. */
+export const olderKeysSchema = z.object({
+  known: byName(identitySchema.extend({ left: timeSchema.optional(), marks: nodeMarksSchema.optional() })),
+  called: byName(namesSchema),
+  logIns: byName(logInSchema),
+  retired: byName(z.string()),
+  begun: z.record(z.string(), z.string()).optional(),
+  membersOut: byName(z.object({ address: z.string(), roles: rolesSchema })),
+  joining: names,
+  begunMembers: names,
+  adopting: names,
+  begunAdoptions: names,
+  begunReturns: byName(returning),
+  lastReturn: byName(timeSchema),
+  knownNodes: byName(nodeBindingSchema),
+  nodesOut: byName(nodeBindingSchema),
+});
+
+type OlderKeys = z.infer<typeof olderKeysSchema>;
+
+/** With those that only described one run. An update drops them all. */
+export const olderKeys: readonly string[] = [
+  ...Object.keys(olderKeysSchema.shape),
+  ...["leaving", "unfinished", "leavingMembers", "returning", "leavingNodes"],
+];
+
+export interface DeclaredLines {
+  readonly masters: Readonly<Record<string, string>>;
+  readonly etcdHosts: Readonly<Record<string, string>>;
+}
+
+/** Every resource derives the same id for the same operation, so the migration itself updates none of them. */
+const inherited = (isUnfinished: boolean, ...what: readonly (string | number | undefined)[]) =>
+  ({
+    id: `inherited-${sha256Hex(what.join(" ")).slice(0, 16)}`,
+    state: isUnfinished ? "open" : "done",
+    inherited: true,
+  }) as const;
+
+function masterOperations(keys: OlderKeys, { masters }: DeclaredLines): Operations<"master"> {
+  // the first releases list all who ever left, and not who is still leaving
+  const begun = keys.begun ?? keys.retired;
+  const retirements = mapValues(keys.retired, (address, name): Operation<"master"> => {
+    const { left, marks } = keys.known[name] ?? {};
+    const remembered = { ...(left !== undefined && { left }), ...(marks && { marks }) };
+    return {
+      ...inherited(name in begun, "retire", name),
+      address,
+      roles: masterRoles,
+      direction: "out",
+      ...remembered,
+    };
+  });
+  const arrivals = mapValues(masters, (address, name): Operation<"master"> | undefined => {
+    const arrival = { address, roles: masterRoles, direction: "in" } as const;
+    if ([...keys.adopting, ...keys.begunAdoptions].includes(name))
+      return { ...inherited(keys.begunAdoptions.includes(name), "adopt", name), ...arrival, source: "scale-up" };
+    const left = keys.begunReturns[name]?.left ?? keys.lastReturn[name];
+    if (left === undefined) return undefined;
+    const { anew, ...remembered } = keys.begunReturns[name] ?? { anew: undefined, left, wasOut: true, machine: "" };
+    const source = anew === true ? "archive" : "disk";
+    return { ...inherited(name in keys.begunReturns, "return", name, left), ...arrival, source, ...remembered };
+  });
+  return { ...arrivals, ...retirements };
+}
+
+function memberOperations(keys: OlderKeys, { masters }: DeclaredLines): Operations<"etcd"> {
+  const isBegun = (name: string): boolean => keys.begunMembers.includes(name);
+  const rejoins = mapValues(
+    filterKeys(masters, (name) => isBegun(name) || keys.joining.includes(name)),
+    (address, name): Operation<"etcd"> => ({
+      ...inherited(isBegun(name), "rejoin", name),
+      ...{ address, roles: ["etcd"], direction: "in", source: "disk" },
+    }),
+  );
+  const removals = mapValues(keys.membersOut, (host, name): Operation<"etcd"> => ({
+    ...inherited(isBegun(name), "remove member", name, ...host.roles),
+    ...host,
+    direction: "out",
+  }));
+  return { ...rejoins, ...removals };
+}
+
+const nodeOperations = ({ nodesOut }: OlderKeys): Operations<"node"> =>
+  mapValues(nodesOut, ({ address, created }, name): Operation<"node"> => ({
+    ...inherited(false, "retire node", name, created),
+    ...{ address, roles: ["node"], direction: "out" },
+  }));
+
+export function migrateToLedger(keys: OlderKeys, lines: DeclaredLines): Ledger {
+  // the member that was stored during a replacement may be the old machine's
+  const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
+    filterKeys(
+      { machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node },
+      (_key, value) => value !== undefined,
+    ),
+  );
+  let ledger = withDeclaredLines(emptyLedger, lines.masters, lines.etcdHosts);
+  ledger = withField(ledger, "identity", identities);
+  ledger = withField(ledger, "node", { ...keys.nodesOut, ...keys.knownNodes });
+  ledger = withField(ledger, "names", keys.called);
+  ledger = withField(ledger, "logIn", keys.logIns);
+  ledger = withOperations(ledger, "master", masterOperations(keys, lines));
+  ledger = withOperations(ledger, "etcd", memberOperations(keys, lines));
+  return withOperations(ledger, "node", nodeOperations(keys));
+}

@@ -1,0 +1,41 @@
+/** The one place where a stored ledger is parsed. */
+import type { z } from "zod";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } from "./ledger.ts";
+import { type DeclaredLines, migrateToLedger, olderKeysSchema } from "./migrate.ts";
+
+const startOver = "run `pulumi destroy`, which changes no host, and then `pulumi up`";
+
+function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, at: readonly string[]): T {
+  const { data, error } = schema.safeParse(value);
+  if (error === undefined) return data;
+  const [{ path, message } = { path: [], message: "" }] = error.issues;
+  const where = escapeControls([...at, ...path.map(String)].join(".")).slice(0, 200);
+  throw new Refusal(
+    "state-invalid",
+    `the stack's state is damaged at ${where} (${escapeControls(message)}). Import an earlier state with \`pulumi stack import\`, or ${startOver}`,
+  );
+}
+
+/**
+ * @param properties a resource's stored inputs or outputs, in any state format
+ * @param lines what they declare; only needed to migrate
+ * @throws Refusal if an entry does not parse, or a later release wrote the state
+ */
+export function parseLedger(properties: Readonly<Record<string, unknown>>, lines: DeclaredLines): Ledger {
+  const stored = properties["ledger"] as { readonly version?: unknown } | null | undefined;
+  if (stored === undefined) return migrateToLedger(parseOrRefuse(olderKeysSchema, properties, []), lines);
+  if (typeof stored?.version === "number" && stored.version > ledgerVersion)
+    throw new Refusal(
+      "state-newer",
+      `the stack's state has format ${stored.version}, and this release reads formats up to ${ledgerVersion}. Install the release that wrote it, or ${startOver}`,
+    );
+  return parseOrRefuse(ledgerSchema, stored, ["ledger"]);
+}
+
+/** The masters and etcd hosts whose latest operation in a resource's state is a removal. @throws Refusal */
+export function removedHostsIn(properties: Readonly<Record<string, unknown>>): Record<string, Removal> {
+  const ledger = parseLedger(properties, { masters: {}, etcdHosts: {} });
+  return { ...removalsOn(ledger, "etcd"), ...removalsOn(ledger, "master") };
+}

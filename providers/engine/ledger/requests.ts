@@ -1,0 +1,93 @@
+/** What the configuration asks for, compared with the ledger. No host is queried: `decide` checks these against the facts. */
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/settings.ts";
+import { type Ledger, isUnfinished, linesIn, removalsOn } from "./ledger.ts";
+import { sharedBalancerState } from "./shared-balancers.ts";
+
+type Lists = Pick<Settings, "masters">;
+
+/** Masters whose lines were deleted since the last `up`. */
+export const deletedMasters = (ledger: Ledger, { masters }: Lists): HostAddresses =>
+  filterKeys(linesIn(ledger, "master"), (name) => !(name in masters));
+
+/** Masters whose retirement an earlier run began, and may not have finished. */
+export const begunRetirements = (ledger: Ledger, { masters }: Lists): HostAddresses =>
+  addressesOf(filterKeys(removalsOn(ledger, "master"), (name, out) => isUnfinished(out) && !(name in masters)));
+
+/** Masters that were not declared at the last `up`. */
+export function addedMasters(ledger: Ledger, { masters }: Lists): string[] {
+  const before = linesIn(ledger, "master");
+  return Object.keys(masters).filter((name) => !(name in before));
+}
+
+/** Masters that had `etcd: false` and have it no more. Only a member that this program removed is joined again. */
+export const rejoinCandidates = (ledger: Ledger, settings: Lists): string[] =>
+  Object.keys(settings.masters).filter((name) => {
+    const { lines, operations: { etcd } = {} } = ledger.hosts[name] ?? {};
+    if (lines?.master === undefined || etcd === undefined || mastersWithoutEtcd(settings).includes(name)) return false;
+    return etcd.direction === "out" ? etcd.roles.includes("etcd") : isUnfinished(etcd);
+  });
+
+/** Nodes whose lines were deleted since the last `up`. */
+export const deletedNodes = ({ hosts }: Ledger, { nodes }: Pick<Settings, "nodes">): HostAddresses =>
+  mapValues(hosts, ({ node, operations }, name) =>
+    operations?.node === undefined && !Object.hasOwn(nodes, name) ? node?.address : undefined,
+  );
+
+/** Hosts whose lines were deleted from `etcd.hosts` since the last `up`. */
+export const deletedEtcdHosts = (ledger: Ledger, { etcd }: Pick<Settings, "etcd">): HostAddresses =>
+  filterKeys(linesIn(ledger, "etcd"), (name) => !(name in etcd.hosts));
+
+/** The starts of the machine ids that are acknowledged for a host. */
+export function acknowledgedMachines(name: string, { acknowledge }: Pick<Settings, "acknowledge">): string[] {
+  const start = `machine-changed:${name}:`;
+  return acknowledge.filter((entry) => entry.startsWith(start)).map((entry) => entry.slice(start.length));
+}
+
+export interface RequestedOperation {
+  readonly name: string;
+  readonly kind: "retire" | "retire node" | "remove member" | "rejoin" | "return" | "replace" | "adopt";
+}
+
+/** Everything that was edited since the last `up`. */
+export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperation[] {
+  const added = addedMasters(ledger, settings);
+  const [retired, membersOut] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
+  const isReplaced = (name: string): boolean => {
+    const [ids, known] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine ?? ""];
+    return !added.includes(name) && ids.length > 0 && !ids.some((id) => known.startsWith(id));
+  };
+  const losesMember = (name: string): boolean =>
+    !added.includes(name) && !(name in membersOut) && ledger.hosts[name]?.identity?.member !== undefined;
+  const names: Record<RequestedOperation["kind"], readonly string[]> = {
+    retire: Object.keys(deletedMasters(ledger, settings)),
+    "retire node": settings.retireNodes ? withoutMovedNodes(deletedNodes(ledger, settings), ledger, settings) : [],
+    "remove member": [
+      ...Object.keys(deletedEtcdHosts(ledger, settings)),
+      ...mastersWithoutEtcd(settings).filter(losesMember),
+    ],
+    rejoin: rejoinCandidates(ledger, settings).filter((name) => name in membersOut),
+    return: added.filter((name) => name in retired),
+    replace: Object.keys(settings.masters).filter(isReplaced),
+    adopt: added.filter((name) => !(name in retired)),
+  };
+  return Object.entries(names).flatMap(([kind, some]) => some.map((name) => ({ name, kind }) as RequestedOperation));
+}
+
+/**
+ * A line that is renamed or moves to another list retires nothing. An etcd host or load balancer that was a node too has
+ * not moved.
+ */
+function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
+  const members = linesIn(ledger, "etcd");
+  const hadOtherLine = (name: string): boolean =>
+    name in members || sharedBalancerState(name, ledger, settings) === "declared";
+  const others = filterKeys(declaredHosts(settings), (name) => !(name in nodes && hadOtherLine(name)));
+  const taken = new Set(Object.entries(others).flatMap(([name, { address }]) => [name, address].map(canonicalAddress)));
+  return Object.keys(
+    filterKeys(nodes, (name, address) => ![name, address].some((word) => taken.has(canonicalAddress(word)))),
+  );
+}

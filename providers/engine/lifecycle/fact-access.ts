@@ -1,0 +1,46 @@
+/** The part of the session that a look needs. */
+import { type HostAddresses, type Unreachable, isReachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { mapValues } from "../../formats/collections.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { stayingAs } from "../model/change-hosts.ts";
+import type { Change, World } from "../model/world.ts";
+import type { Clock, ProbeContext, Probes } from "./probes.ts";
+
+export interface LookAccess extends ProbeContext {
+  readonly driver: { readonly probes: Probes; readonly clock: Clock };
+  hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
+}
+
+/** The remaining masters that answer. */
+export const answeringMasters = (world: World, change: Change): [name: string, address: string][] =>
+  Object.entries(stayingAs(change, "master")).filter(([name]) => isReachable(world.hosts[name]));
+
+/** The cluster is queried through this master. */
+export function firstAnsweringMaster(session: LookAccess, world: World, change: Change): RemoteHost | undefined {
+  const [through] = answeringMasters(world, change);
+  return through && session.host(...through);
+}
+
+/** There may be hundreds of nodes. */
+const probedAtOnce = 20;
+
+/** The facts that a look has collected about a host, in whichever role; undefined if it was not queried. */
+export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>
+  hosts[name] ?? balancers[name] ?? nodes[name];
+
+/** Runs a probe on several hosts. A host that has just failed to answer is not tried again, which would cost a time-out. */
+export async function probeHosts<T extends object>(
+  session: LookAccess,
+  world: World,
+  hosts: HostAddresses,
+  probe: (host: RemoteHost, name: string) => Promise<T | Unreachable | undefined>,
+): Promise<Record<string, T | Unreachable>> {
+  const answers = await runConcurrently(Object.entries(hosts), probedAtOnce, async ([name, address]) => {
+    const known = factsInAnyRole(world, name);
+    const isSilent = known !== undefined && "unreachable" in known;
+    return [name, isSilent ? (known as Unreachable) : await probe(session.host(name, address), name)] as const;
+  });
+  return mapValues(Object.fromEntries(answers), (answer) => answer);
+}

@@ -1,0 +1,379 @@
+/** Looks at all hosts for a run, and caches the facts until they are old or a step outdates them. */
+import { resolve } from "node:path";
+import { lookAtRoom } from "../../actions/drain/collect-capacity.ts";
+import { lookAtBudgets } from "../../actions/drain/collect-pdbs.ts";
+import { surveyMembers } from "../../actions/etcd/collect.ts";
+import { collectDueCleanup, collectRestorableFiles } from "../../actions/hosts-file/collect.ts";
+import { collectSdn } from "../../checks/collect-sdn.ts";
+import { collectEgress, collectStorage } from "../../checks/dependents/collect.ts";
+import { lookForLeftovers } from "../../checks/leftovers/collect.ts";
+import { leavingPatterns } from "../../checks/leftovers/findings.ts";
+import { lookAtUndeclared } from "../../checks/list-of-masters/undeclared/collect.ts";
+import { collectReturnProfiles } from "../../checks/master-comparison/collect.ts";
+import type { ClusterFacts } from "../../cluster/api/facts.ts";
+import { askAtApiPort } from "../../cluster/haproxy/api-ports.ts";
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { balancerProbeOptions } from "../../cluster/haproxy/probe.ts";
+import { type HostAddresses, type Unreachable, clockDifference, isReachable } from "../../cluster/host/facts.ts";
+import { hostPatterns } from "../../cluster/host/patterns.ts";
+import { defaultInventory } from "../../cluster/inventory/collect-default.ts";
+import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
+import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
+import { awaitValues, filterKeys } from "../../formats/collections.ts";
+import type { InventoryTexts } from "../../formats/inventory/texts.ts";
+import { type ClusterHosts, addressesOf } from "../../formats/roles.ts";
+import { haproxiesIn } from "../../formats/settings.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { runConcurrently } from "../../remote/machine/concurrently.ts";
+import { expandHome } from "../../remote/machine/home.ts";
+import { thisMachine } from "../../remote/machine/local-host.ts";
+import { askAnsible } from "../../resources/ansible-inventory/collect-ansible-check.ts";
+import { askWorkTree } from "../../resources/ansible-inventory/collect-git.ts";
+import { missingMasters } from "../../resources/ansible-inventory/plan-return.ts";
+import { lookAtHolderArchives } from "../../resources/certificate-authority/collect.ts";
+import { lookForReturn } from "../../resources/master-return/collect.ts";
+import { withLeaving } from "../model/change-edits.ts";
+import {
+  allWithRole,
+  hasOperation,
+  hostNamesOf,
+  leavingAs,
+  leavingHosts,
+  leavingNodes,
+  rejoiningMasters,
+  returningHosts,
+  returningMasters,
+  stayingAs,
+  stayingHosts,
+  undeclaredLeaving,
+} from "../model/change-hosts.ts";
+import { withDeclaredNames, withSeenNames } from "../model/host-names.ts";
+import { identityOf, nodeNameOf } from "../model/identity.ts";
+import { withLeavingNodes } from "../model/nodes.ts";
+import { isAtRest, isLeftInCluster, nobodyEverLeft, nobodyLeaves, usesFlannel } from "../model/planner.ts";
+import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../model/world.ts";
+import type { LookAccess } from "./fact-access.ts";
+import type { Probes, SearchedHost } from "./probes.ts";
+
+/** Each adds its part of the world; never throws. */
+const extras: Readonly<
+  Record<
+    ExtraFacts,
+    (session: LookAccess, world: World, change: Change, collect: CollectFacts) => Promise<Partial<World>>
+  >
+> = {
+  leftovers: lookForLeftovers,
+  hostsCleanup: collectDueCleanup,
+  hostsRestore: collectRestorableFiles,
+  budgets: lookAtBudgets,
+  storage: collectStorage,
+  egress: collectEgress,
+  returnEgress: async (_session, _world, change, collect) => (hasOperation(change, "return") ? collect("egress") : {}),
+  sdn: collectSdn,
+  room: lookAtRoom,
+  survey: surveyMembers,
+  ansible: askAnsible,
+  git: (session, world, change) => askWorkTree(world, change, session.driver.probes),
+  undeclared: lookAtUndeclared,
+  forReturn: lookForReturn,
+  profiles: collectReturnProfiles,
+  holderArchives: lookAtHolderArchives,
+  // they are part of every look in which they matter; whoever asks for them wants to know how they are now
+  nodes: () => Promise.resolve({}),
+  allNodes: () => Promise.resolve({}),
+};
+
+/** Seconds for which facts are reused, unless a step outdates them. */
+const freshness = 60;
+
+/** Seconds for which a node's facts are reused: there may be hundreds, and only a step there changes them. */
+const nodeFreshness = 600;
+
+/** Seconds for which a silent host that is acknowledged as gone or down is not tried again: a try may take 10. */
+const goneFreshness = 300;
+
+/** Nodes that are looked at at the same time. */
+const nodesAtOnce = 20;
+
+/**
+ * The facts that a step may outdate: those of its own `host`, of the `cluster` as its API tells them, of all `members`
+ * (masters and hosts of etcd, without load balancers, cluster and inventory), or everything.
+ */
+export type ChangedFacts =
+  "nothing" | "host" | "cluster" | "host and cluster" | "host, cluster and balancers" | "members" | "everything";
+
+/** Where cached facts come from; `several`: they are made of others, or come from several hosts. */
+interface FactsSource {
+  readonly of: "member" | "balancer" | "inventory" | "cluster" | "several";
+  readonly host?: string;
+}
+
+const ofCluster: FactsSource = { of: "cluster" };
+const ofSeveral: FactsSource = { of: "several" };
+/** Extra facts that only the cluster's API tells. */
+const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
+
+function isOutdatedBy(changes: Exclude<ChangedFacts, "nothing">, stepHost: string, { of, host }: FactsSource): boolean {
+  if (changes === "everything" || of === "several") return true;
+  if (of === "cluster") return changes.includes("cluster");
+  if (of === "balancer" && changes === "host, cluster and balancers") return true;
+  return changes === "members" ? of === "member" : changes !== "cluster" && host === stepHost;
+}
+
+export class CachedLooks {
+  readonly #session: LookAccess;
+  readonly #seen = new Map<string, { at: number; seen: Promise<object>; source: FactsSource }>();
+  readonly #nodesSeen = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
+  /** Hosts that are acknowledged as gone, and did not answer. */
+  readonly #gone = new Map<string, { at: number; facts: Unreachable }>();
+  /** What the last look read of the inventory: the next one does not parse the same texts again. */
+  #texts: InventoryTexts | undefined;
+  /** The last look at nodes. */
+  #lookAtNodes: Promise<unknown> = Promise.resolve();
+  /** How often facts were forgotten. */
+  #outdatings = 0;
+
+  constructor(session: LookAccess) {
+    this.#session = session;
+  }
+
+  get #probes(): Probes {
+    return this.#session.driver.probes;
+  }
+
+  #now(): number {
+    return this.#session.driver.clock.now();
+  }
+
+  /** Forgets the facts that a step on this host outdates. */
+  forget(changes: ChangedFacts = "everything", host = ""): void {
+    if (changes === "nothing") return;
+    this.#outdatings += 1;
+    this.#nodesSeen.delete(host);
+    for (const [key, { source }] of this.#seen) if (isOutdatedBy(changes, host, source)) this.#seen.delete(key);
+  }
+
+  /**
+   * Looks at every host of the change. Never throws for a host: one that cannot be asked is `unreachable`.
+   * @param begun hosts whose retirement began earlier. They are visited only while the cluster names them, so that a
+   * machine which is off costs no time-out; otherwise they are taken out of the change
+   */
+  async at(
+    change: Change,
+    begun: ReadonlySet<string> = new Set(),
+    asks: readonly ExtraFacts[] = [],
+  ): Promise<{ world: World; change: Change }> {
+    const key = JSON.stringify([
+      stayingHosts(change),
+      leavingHosts(change),
+      rejoiningMasters(change),
+      returningHosts(change),
+      leavingNodes(change),
+      [...begun],
+    ]);
+    const outdatings = this.#outdatings;
+    // a step beside this look may end meanwhile: what is then made of the look's facts must not reach a later one
+    const derived = <T extends object>(name: string, make: () => Promise<T>, source?: FactsSource): Promise<T> =>
+      outdatings === this.#outdatings ? this.#fresh(`${name} ${key}`, make, source) : make();
+    const observed = this.#fresh(key, () => this.#observe(change, begun));
+    const [seenBefore, nodes] = await Promise.all([observed, this.#nodesFor(change, asks, observed)]);
+    const first = { ...seenBefore, nodes };
+    const named = withSeenNames(first, change);
+    const left = filterKeys(
+      leavingHosts(change),
+      (name, host) => begun.has(name) && isLeftInCluster(first, withLeaving(named, { [name]: host })),
+    );
+    const base = {
+      ...first,
+      ...(await derived(JSON.stringify(left), () => this.#withLeft(change, first, left))),
+    };
+    const known = withSeenNames(base, change);
+    const collect: CollectFacts = (extra) =>
+      derived(
+        extra,
+        () => extras[extra](this.#session, base, withLeavingNodes(known), collect),
+        clusterExtras.includes(extra) ? ofCluster : ofSeveral,
+      );
+    const more = await Promise.all(asks.map(collect));
+    const world = Object.assign({ ...base }, ...more) as World;
+    const leaves = filterKeys(leavingHosts(change), (name, { roles }) => name in world.hosts || roles.length === 0);
+    return { world, change: withLeaving(known, leaves) };
+  }
+
+  /** The cached answer if it is recent enough, else a new one. */
+  #fresh<T extends object>(key: string, ask: () => Promise<T>, source = ofSeveral): Promise<T> {
+    const known = this.#seen.get(key);
+    if (known !== undefined && this.#now() - known.at < freshness * 1000) return known.seen as Promise<T>;
+    const answer = ask();
+    const entry = { at: this.#now(), seen: answer, source };
+    this.#seen.set(key, entry);
+    // an answer's age counts from its arrival
+    void answer.then(
+      () => (entry.at = this.#now()),
+      () => undefined,
+    );
+    return answer;
+  }
+
+  async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
+    const now = filterKeys(leavingAs(change, "master", "etcd"), (name) => !begun.has(name));
+    const withNodes = withLeavingNodes(change);
+    const nodes = addressesOf(leavingNodes(change));
+    const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
+      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...now, ...nodes }),
+      this.#balancers(change),
+      this.#inventory(withNodes),
+      this.#cluster(change),
+      this.#probes.local(this.#session),
+    ]);
+    const known = withSeenNames({ hosts, cluster: firstCluster }, change);
+    const isNew = Object.keys(now).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
+    // its pods are listed by the name of its Node
+    const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : firstCluster, known);
+    return { hosts, balancers, inventory, cluster, local };
+  }
+
+  /** Adds the hosts whose retirement began earlier and that the cluster still names. */
+  async #withLeft(change: Change, { hosts }: World, left: ClusterHosts): Promise<Pick<World, "hosts" | "archives">> {
+    const all = Object.keys(left).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(left))) };
+    return { hosts: all, archives: await this.#archives(change, all) };
+  }
+
+  /** The archived certificate authorities of leaving hosts that cannot be asked. */
+  async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
+    const gone = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
+    return awaitValues(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
+  }
+
+  /** Looks at masters, hosts of etcd and leaving nodes. */
+  hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
+    return awaitValues(hosts, (address, name) =>
+      this.#fresh(`master ${name} ${address}`, () => this.#master(name, address), { of: "member", host: name }),
+    );
+  }
+
+  async #master(name: string, address: string): Promise<MasterFacts | Unreachable> {
+    const { directory } = this.#session.settings.backup;
+    const askedAt = this.#now();
+    const dead = this.#gone.get(name);
+    if (dead !== undefined && askedAt - dead.at < goneFreshness * 1000) return dead.facts;
+    const facts = await this.#probes.master(this.#session.host(name, address), directory);
+    const { acknowledge } = this.#session.settings;
+    if (!isReachable(facts) && [`host-gone:${name}`, memberDownRisk(name)].some((risk) => acknowledge.includes(risk)))
+      this.#gone.set(name, { at: this.#now(), facts });
+    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, askedAt, this.#now()) : undefined;
+    return isReachable(facts) && ahead ? { ...facts, identity: { ...facts.identity, ahead } } : facts;
+  }
+
+  #balancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
+    return awaitValues(haproxiesIn(this.#session.settings), (entry, name) =>
+      askAtApiPort(entry, change, (api) => {
+        const probe = balancerProbeOptions(entry, change, api);
+        const ask = () => this.#probes.balancer(this.#session.host(name, entry.address), probe, api);
+        return this.#fresh(`${name} ${JSON.stringify(probe)}`, ask, { of: "balancer", host: name });
+      }),
+    );
+  }
+
+  /**
+   * There may be hundreds, so they are visited only when the cluster is adopted, when the control plane changes, and
+   * when a flanneld may still have to read what an earlier change wrote.
+   */
+  async #nodesFor(
+    change: Change,
+    asks: readonly ExtraFacts[],
+    observed: Promise<Omit<World, "nodes">>,
+  ): Promise<World["nodes"]> {
+    const matter =
+      asks.includes("allNodes") ||
+      asks.includes("undeclared") ||
+      !isAtRest(change) ||
+      (!nobodyEverLeft(change) && usesFlannel(await observed));
+    if (!matter) return {};
+    // the search for the leaving hosts is part of the same command, and needs the names that they report
+    const world = nobodyLeaves(change) ? undefined : { ...(await observed), nodes: {} };
+    const retiring = world ? leavingPatterns(world, withLeavingNodes(withSeenNames(world, change))) : [];
+    return this.#nodes(asks.includes("nodes") ? freshness : nodeFreshness, retiring);
+  }
+
+  /** Looks at nodes are queued, so that each reuses the facts of the one before. */
+  #nodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
+    const looked = this.#lookAtNodes.then(() => this.#askNodes(within, retiring));
+    this.#lookAtNodes = looked;
+    return looked;
+  }
+
+  /** @param within seconds for which a node's facts are reused */
+  async #askNodes(within: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
+    const since = this.#now() - within * 1000;
+    const hosts = Object.entries(this.#session.settings.nodes);
+    const old = hosts.filter(([name]) => (this.#nodesSeen.get(name)?.at ?? -Infinity) <= since);
+    await runConcurrently(old, nodesAtOnce, async ([name, { address }]) => {
+      const at = this.#now();
+      const host = this.#session.host(name, address);
+      const facts = await (retiring.length === 0 ? this.#probes.node(host) : this.#probes.searchedNode(host, retiring));
+      this.#nodesSeen.set(name, { at, facts });
+    });
+    return Object.fromEntries(
+      hosts.map(([name]) => [name, this.#nodesSeen.get(name)?.facts ?? { unreachable: "it was not looked at" }]),
+    );
+  }
+
+  #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
+    const { host = thisMachine.name } = this.#session.settings.inventory;
+    return this.#fresh(`inventory ${hostsAsKey(change)}`, () => this.#askInventory(change), { of: "inventory", host });
+  }
+
+  async #askInventory(change: Change): Promise<InventoryFacts | Unreachable> {
+    const { path, host, address } = this.#session.settings.inventory;
+    const location = path === undefined ? orUnreachable(defaultInventory) : { path };
+    if ("unreachable" in location) return location;
+    const there = host === undefined ? resolve(expandHome(location.path)) : location.path;
+    const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
+    const words = [...undeclaredLeaving(change), ...Object.keys(returningMasters(change))].map(
+      (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
+    );
+    const facts = await this.#probes.inventory(machine, there, words.join("|"), this.#texts);
+    if ("unreachable" in facts) return facts;
+    this.#texts = facts.texts;
+    const complete =
+      missingMasters(facts, change).length > 0 ? await this.#probes.inventoryCopies(machine, facts) : facts;
+    return { ...complete, ...("through" in location && { through: location.through }) };
+  }
+
+  #cluster(change: Change): Promise<ClusterFacts | Unreachable> {
+    return this.#fresh(`cluster ${hostsAsKey(change)}`, () => this.#askCluster(change), ofCluster);
+  }
+
+  /** On the first master that stays and can answer. */
+  async #askCluster(change: Change): Promise<ClusterFacts | Unreachable> {
+    let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
+    const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
+    const staying = stayingAs(change, "master");
+    // whether the only master stays or comes back may not be judged yet
+    const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
+    for (const [name, address] of Object.entries(masters)) {
+      last = await this.#probes.cluster(this.#session.host(name, address), leaving, change);
+      if (isReachable(last) && last.unknown.length === 0) return last;
+    }
+    return last;
+  }
+}
+
+const hostsAsKey = (change: Change): string =>
+  JSON.stringify([
+    stayingHosts(change),
+    leavingHosts(change),
+    hostNamesOf(change),
+    rejoiningMasters(change),
+    returningHosts(change),
+    leavingNodes(change),
+  ]);
+
+function orUnreachable<T extends object>(ask: () => T): T | Unreachable {
+  try {
+    return ask();
+  } catch (error) {
+    return { unreachable: messageOf(error) };
+  }
+}

@@ -1,0 +1,157 @@
+/** What the state keeps of a resource's update, whether it succeeded or failed. */
+import { filterKeys, groupBy, sumOf } from "../../formats/collections.ts";
+import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { olderKeys } from "../ledger/migrate.ts";
+import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
+import { textMapIn } from "../model/inputs.ts";
+import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
+import type { Step } from "../model/step.ts";
+import type { Change } from "../model/world.ts";
+import { editsOfStep, stepLabel } from "../pages/steps.ts";
+import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
+
+/** Up to so many hosts, commands are counted for each. */
+const mostNamed = 20;
+
+/** Inputs that `check` adds about its plan and the hosts, in this release or an earlier one. */
+export const checkedKeys: readonly string[] = ["ledger", "due", "files", ...olderKeys];
+
+/** Outputs that every update writes anew. */
+const renewedKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
+
+/** For each host that left: when, and the steps that were done. */
+export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
+
+/** The new inputs and the last known facts; inputs that are no longer declared are dropped. */
+export const keptOutputs = ({ also = [] }: Pick<ResourceKind, "also">, news: Inputs, olds: Outputs): Outputs => ({
+  ...filterKeys(olds, (key) => !renewedKeys.has(key) && !also.includes(key)),
+  ...news,
+});
+
+/** How many commands the hosts of these steps were sent since `before`. */
+export function commandsSent(
+  steps: readonly Step[],
+  before: ReadonlyMap<string, number>,
+  { stats, sentTo }: { stats: { connections: number; commands: number }; sentTo: ReadonlyMap<string, number> },
+): string {
+  const sent = [...new Set(steps.map(({ host }) => host))].map(
+    (host) => [host, (sentTo.get(host) ?? 0) - (before.get(host) ?? 0)] as const,
+  );
+  const each =
+    sent.length > mostNamed
+      ? `${sumOf(sent, ([, n]) => n)} on ${sent.length} hosts`
+      : sent.map(([host, n]) => `${host} ${n}`).join(", ");
+  return `commands: ${each}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
+}
+
+/** The leaving hosts that a step is done for: one that is about a leaving node is for that node alone. */
+export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
+  const about = "node" in step && typeof step.node === "string" ? step.node : step.host;
+  if (kind.retiresNodes === undefined) return retiringHosts(change);
+  if (isLeavingNode(about, change)) return [about];
+  const nodes = isLeaving(about, change) ? [] : leavingNodeNames(change);
+  return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];
+}
+
+/** Writes a step down for every host that leaves by this run. */
+export function addToRetirements(
+  record: RetirementSteps,
+  { type }: ResourceKind,
+  leaving: readonly string[],
+  step: Step,
+  took: string,
+): void {
+  for (const name of leaving)
+    (record[name] ??= { at: "", steps: [] }).steps.push({
+      step: `${type}: ${step.title}`,
+      host: step.host,
+      took,
+      result: "done",
+    });
+}
+
+/** How far it came. */
+interface StoppedRun {
+  readonly news: Inputs;
+  readonly olds: Outputs;
+  readonly left: readonly Step[];
+  readonly records: readonly { step: Step; record: object }[];
+  readonly record: object;
+  /** The next check has to find that this resource has not had its turn yet. */
+  readonly keepsInputs: boolean;
+}
+
+/** The error for the engine. It keeps the old lists and the undone steps in the state for the next run's diff. */
+export function failureForEngine(
+  kind: ResourceKind,
+  text: string,
+  { news, olds, left, records, record, keepsInputs }: StoppedRun,
+): Error {
+  const message = escapeControls(text, true);
+  // a failed create leaves no resource behind: nothing is remembered, and the next run creates it again
+  if (!(kind.list in olds)) return new Error(message);
+  // with properties, the engine would store the new inputs
+  if (keepsInputs) return new Error(message);
+  const properties = {
+    ...keptOutputs(kind, news, olds),
+    [kind.list]: olds[kind.list],
+    ...kind.remember?.(records, olds),
+    pending: left.length > 0 ? left.map(stepLabel) : [`prove ${kind.type}`],
+    record,
+    unreachable: [],
+  };
+  return Object.assign(new Error(message), { id: kind.type.toLowerCase(), properties, reasons: [message] });
+}
+
+/** In which step it was, and how long that had taken. */
+export function stepsInHand(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
+  const at = left.flatMap((step) => {
+    const since = begun.get(step);
+    return since === undefined || step.apart === true || step.wave !== undefined
+      ? []
+      : [`${stepLabel(step)}, ${((Date.now() - since) / 1000).toFixed(1)} s after it began`];
+  });
+  return at.length === 0 ? "" : `\nin this step: ${at.join("; ")}`;
+}
+
+/** The hosts that were left behind, each with one line that says why. */
+export function hostsLeftBehind(
+  unanswered: readonly (readonly [string, string])[],
+  undone: readonly Step[],
+  failed: ReadonlyMap<string, string>,
+): Record<string, string> {
+  const shown = undone.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
+  const all = Object.fromEntries([...unanswered, ...shown, ...failed]);
+  return Object.fromEntries(Object.entries(all).map(([host, why]) => [host, firstLineOfReason(why)]));
+}
+
+const firstLineOfReason = (text: string): string => escapeControls(withoutQuotedOutput(text).replace(/\n[^]*/, ""));
+
+/** What the next run has to do on hosts that were left behind. */
+export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {
+  const known = steps.filter(({ host }) => host in left);
+  const unknown = Object.keys(left).filter((name) => !known.some(({ host }) => host === name));
+  return [...new Set(known.map(stepLabel)), ...unknown.map((host) => `${host}: ask what is left to do`)];
+}
+
+/** The hash of each file that these steps edit; of one that is edited twice, both. */
+export function shownFiles(steps: readonly Step[]): Record<string, string> {
+  const edits = steps.flatMap((step) => editsOfStep(step).map(({ before }) => ({ host: step.host, ...before })));
+  const byFile = groupBy(edits, ({ host, path }) => `${host}:${path}`);
+  return Object.fromEntries([...byFile].map(([file, some]) => [file, some.map(({ sha256 }) => sha256).join(" ")]));
+}
+
+/** Refuses an edit that `check` did not show, or whose file has changed since. */
+export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
+  const files = textMapIn(inputs["files"]);
+  for (const edit of editsOfStep(step)) {
+    const planned = files[`${step.host}:${edit.before.path}`];
+    if (planned?.split(" ").includes(edit.before.sha256) === true) continue;
+    return new Refusal(
+      "file-changed",
+      `${step.host}: ${edit.before.path} ${planned === undefined ? "is not in the plan that was shown" : "was changed after the plan was shown"}: nothing was written; run \`pulumi up\` again and look at the new plan`,
+    );
+  }
+  return undefined;
+}

@@ -1,0 +1,127 @@
+/**
+ * A resource as the engine's provider. Bookkeeping is stored under names that begin with `__`, which the engine leaves
+ * out of its diffs; the rest of the program, and states of the first releases, have the plain names.
+ */
+import type * as pulumi from "@pulumi/pulumi";
+import { settingsFrom } from "../../formats/settings.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { resourceChain } from "../../resources/chain.ts";
+import { Lifecycle } from "./lifecycle.ts";
+import { checkedKeys } from "./outcome.ts";
+import type { Inputs, Outputs, ResourceKind } from "./resource-definition.ts";
+import { type Driver, Session } from "./session.ts";
+
+/** Pulumi's own. */
+const engineProperties = ["__provider", "__defaults"];
+
+export type Properties = Record<string, unknown>;
+
+/** Takes the `__` off the names. */
+export function unhideProperties(properties: Properties): Properties {
+  const entries = Object.entries(properties);
+  const isHidden = (key: string): boolean => key.startsWith("__") && !engineProperties.includes(key);
+  return Object.fromEntries([
+    ...entries.filter(([key]) => !isHidden(key)),
+    ...entries.filter(([key]) => isHidden(key)).map(([key, value]) => [key.slice(2), value] as const),
+  ]);
+}
+
+/** A host's text must not look like a colour tag in the outputs: the engine crashes on an unknown tag. */
+function withoutTags<T>(value: T): T {
+  if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
+  if (Array.isArray(value)) return value.map(withoutTags) as T;
+  return typeof value === "object" && value !== null
+    ? (Object.fromEntries(Object.entries(value).map(([key, inner]) => [withoutTags(key), withoutTags(inner)])) as T)
+    : value;
+}
+
+/** @param hidden names that no diff shows */
+export const hideProperties = (properties: Properties, hidden: readonly string[]): Properties =>
+  Object.fromEntries(
+    Object.entries(properties).map(([key, value]) => [hidden.includes(key) ? `__${key}` : key, value]),
+  );
+
+/** The provider of one kind; `session` is the same for all of a process. */
+export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {
+  const provider = new Lifecycle(kind, session);
+  const outputs = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
+  const hidden = (properties: Outputs): Outputs =>
+    hideProperties(
+      Object.fromEntries(
+        Object.entries(properties).map(([key, value]) => [key, outputs.includes(key) ? withoutTags(value) : value]),
+      ),
+      hiddenKeys(kind),
+    );
+  const carriedOut = (news: Inputs, olds: Outputs): Promise<Outputs> =>
+    provider.carryOut(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
+      // what is kept after a failure
+      if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
+      throw error;
+    });
+  // hiding a property that an earlier release stored in plain would show it as deleted in the diff
+  const asBefore = (properties: Outputs, before: Outputs): Outputs =>
+    hideProperties(
+      properties,
+      hiddenKeys(kind).filter((key) => !(key in before)),
+    );
+  return {
+    check: async (olds: Inputs, news: Inputs) => {
+      const { inputs, failures } = (await provider.check(unhideProperties(olds), unhideProperties(news))) as Checked;
+      const changes = failures !== undefined || provider.differs(unhideProperties(olds), inputs);
+      return {
+        inputs: changes ? asBefore(inputs, olds) : hidden(inputs),
+        ...(failures === undefined ? {} : { failures }),
+      };
+    },
+    diff: async (_id, stored: Outputs, checked: Inputs) => {
+      const [olds, news] = [unhideProperties(stored), unhideProperties(checked)];
+      if (await provider.hasOutdatedOutputs(olds, news)) return { changes: true };
+      // An unreadable state is refused by the check. It must not fail the refresh that precedes `destroy`.
+      return { changes: unlessRefused(() => provider.differs(olds, news)) ?? true };
+    },
+    create: async (inputs: Inputs) => ({
+      id: kind.type.toLowerCase(),
+      outs: await carriedOut(inputs, {}),
+    }),
+    read: async (id, props: Outputs = {}) => ({
+      id,
+      props: asBefore(await provider.read(unhideProperties(props)), props),
+    }),
+    update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await carriedOut(news, olds) }),
+    // forgets, and harms nothing: the engine runs deletes last, and a destroy must leave the cluster as it is
+    delete: () => Promise.resolve(),
+  } satisfies pulumi.dynamic.ResourceProvider;
+}
+
+/** One provider for each type. They share the one session of this process. */
+export function createProviders(driver: Driver): Readonly<Record<string, pulumi.dynamic.ResourceProvider>> {
+  let session: Session | undefined;
+  // Settings and keys come from the stack's configuration, here and only here: never through inputs.
+  const configure = ({ config }: pulumi.dynamic.ConfigureRequest): Promise<void> => {
+    session ??= new Session(
+      settingsFrom((key) => config.get(`openshift-masters:${key}`)),
+      driver,
+    );
+    return Promise.resolve();
+  };
+  const current = (): Session => {
+    if (session === undefined)
+      throw new Refusal("settings", "the provider was not configured: is the stack's configuration complete?");
+    return session;
+  };
+  return Object.fromEntries(resourceChain.map((kind) => [kind.type, { configure, ...engineProvider(kind, current) }]));
+}
+
+interface Checked {
+  readonly inputs: Inputs;
+  readonly failures?: pulumi.dynamic.CheckFailure[];
+}
+
+/** The list of masters is shown once, by Preflight; the other resources hide their inputs. */
+const hiddenKeys = (kind: ResourceKind): readonly string[] => [
+  ...rememberedKeys,
+  ...(kind.judge === undefined ? [kind.list, ...(kind.also ?? [])] : []),
+];
+
+/** Inputs that `check` adds, and the resource's own URN. */
+const rememberedKeys = [...checkedKeys, "lines", "notes", "urn"];

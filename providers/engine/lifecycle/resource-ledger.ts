@@ -1,0 +1,80 @@
+/**
+ * A resource's copy of the ledger. The operations in it are those that the resource has had its turn for, and the open
+ * ones are those that it works on in this run.
+ */
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import type { Settings } from "../../formats/settings.ts";
+import { removalPlansFor } from "../../resources/chain.ts";
+import { withNothingOpen, withRetirements } from "../ledger/change.ts";
+import type { Decision } from "../ledger/decision.ts";
+import { type Ledger, type ListedOperation, listOperations, updateOperations, withField } from "../ledger/ledger.ts";
+import { parseLedger } from "../ledger/parse.ts";
+import { addressesOfInput, withoutHosts } from "../model/inputs.ts";
+import type { Inputs, ResourceKind } from "./resource-definition.ts";
+
+type Kind = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
+
+/** @throws Refusal */
+export const storedLedger = ({ list }: Pick<Kind, "list">, properties: Inputs): Ledger =>
+  parseLedger(properties, {
+    masters: addressesOfInput(properties[list]),
+    etcdHosts: addressesOfInput(properties["etcdHosts"]),
+  });
+
+/** The operations of this ledger that concern the resource, and that it has not had its turn for. */
+export function unseenOperations(kind: Kind, ledger: Ledger, olds: Inputs): ListedOperation[] {
+  if (!(kind.list in olds)) return [];
+  const seen = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
+  return listOperations(ledger).filter(({ name, role, operation }) => {
+    if (seen.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
+    // before the ledger, a resource did not store the retirements that were older than itself
+    const isOldRetirement = operation.inherited === true && role === "master" && operation.direction === "out";
+    return !isOldRetirement || name in addressesOfInput(olds[kind.list]);
+  });
+}
+
+interface Turn {
+  readonly kind: Kind;
+  readonly decision: Decision;
+  readonly settings: Settings;
+  /** The resource is the last of the chain. */
+  readonly isLast: boolean;
+}
+
+function worksOn({ name, role, operation }: ListedOperation, isUnseen: boolean, turn: Turn): boolean {
+  const { kind, decision, settings, isLast } = turn;
+  const { state, direction } = operation;
+  if (state === "superseded") return false;
+  // a run may be killed after it has recorded the end, and before the engine has stored the report
+  if (state === "ended") return isLast && isUnseen && direction === "out";
+  // a rejoin that was interrupted after its last edit still has to be verified, and its end recorded
+  const isUnverified = isLast && isUnseen && role === "etcd" && state === "done" && operation.inherited !== true;
+  if (direction === "in") return state === "open" || isUnverified;
+  if (role === "node") return decision.presentNodes.includes(name) || (isUnseen && kind.retiresNodes === "until done");
+  if (role === "etcd") return state === "open" || isUnseen;
+  const footholds = decision.named[name];
+  const foothold = removalPlansFor(settings).find(({ type }) => type === kind.type)?.foothold;
+  if (foothold !== undefined) return state === "open" && (footholds?.includes(foothold) ?? true);
+  // a master that the cluster no longer knows is only removed from files: its backup and its report are not repeated
+  return isUnseen || (state === "open" && (kind.always !== true || footholds === undefined));
+}
+
+/** Preflight's ledger without identities and declared nodes, with those operations open that this resource works on. */
+export function ledgerForResource(turn: Turn, olds: Inputs): Ledger {
+  const { ledger } = turn.decision;
+  const unseen = new Set(unseenOperations(turn.kind, ledger, olds).map(({ operation }) => operation.id));
+  const hosts = mapValues(ledger.hosts, (record) =>
+    filterKeys(record, (key) => key !== "lines" && (key !== "node" || record.operations?.node !== undefined)),
+  );
+  return updateOperations(withField({ ...ledger, hosts }, "identity", {}), (listed) => {
+    if (worksOn(listed, unseen.has(listed.operation.id), turn)) return { state: "open" };
+    return listed.operation.state === "open" ? { state: "waiting" } : undefined;
+  });
+}
+
+/** For a run that leaves out Preflight: only the resource's own list shows who is to leave. */
+export const ledgerWithoutDecision = (kind: Kind, olds: Inputs, news: Inputs): Ledger =>
+  withRetirements(
+    withField(withNothingOpen(storedLedger(kind, olds)), "lines", {}),
+    withoutHosts(addressesOfInput(olds[kind.list]), addressesOfInput(news[kind.list])),
+  );

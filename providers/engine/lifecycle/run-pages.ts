@@ -1,0 +1,251 @@
+/** Collects what the resources of a run report, and shows it as pages: the plan, the drift, and the end. */
+import { writeFileSync } from "node:fs";
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import { formatDuration } from "../../formats/text/duration.ts";
+import type { Refusal } from "../../formats/text/refusal.ts";
+import type { ClusterProof } from "../../resources/retirement-report/verification/plan.ts";
+import {
+  leavingMembers,
+  rejoiningMasters,
+  retiringHosts,
+  returningHosts,
+  stayingMasters,
+  staysAs,
+} from "../model/change-hosts.ts";
+import type { Judgement } from "../model/check-result.ts";
+import { type MasterFault, formatFault } from "../model/health/fault.ts";
+import { findMasterFaults } from "../model/health/health.ts";
+import { leavingNodeNames } from "../model/nodes.ts";
+import { afterReturn } from "../model/returns.ts";
+import type { Step } from "../model/step.ts";
+import type { Change, World } from "../model/world.ts";
+import { standingNow } from "../pages/cluster-status.ts";
+import { planDocument } from "../pages/document.ts";
+import { endPage } from "../pages/end-page.ts";
+import type { HostReport } from "../pages/follow-up.ts";
+import {
+  type Plan,
+  type PlannedPart,
+  adoptedNow,
+  dependentsInChange,
+  leavingNow,
+  leftUndone,
+  neverAgain,
+  outlineOf,
+} from "../pages/outline.ts";
+import { planHash } from "../pages/plan-hash.ts";
+import { planPage } from "../pages/plan-page.ts";
+import type { RetirementRecord } from "../pages/retirement-record.ts";
+import { stepLabel } from "../pages/steps.ts";
+import { planVariable, refusalUnlessApproved } from "./approval.ts";
+import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
+import { usualSeconds } from "./step-durations.ts";
+
+/** A resource's steps, and whether they will be done. */
+interface ShownPart extends PlannedPart {
+  readonly label: string;
+  due: boolean;
+  open: readonly string[];
+}
+
+export class RunPages {
+  readonly log: RunLog;
+  /** Is this the process of a preview? */
+  previews = false;
+  readonly #archive: string;
+  readonly #parts: ShownPart[] = [];
+  readonly #details: { label: string; text: string }[] = [];
+  readonly #drift: string[] = [];
+  readonly #notes = new Set<string>();
+  readonly #left = new Set<string>();
+  #room: readonly string[] = [];
+  /** The faults that Preflight found before the first step. */
+  #degraded: readonly MasterFault[] = [];
+  readonly #done: { label: string; step: Step }[] = [];
+  readonly #leftBehind: Record<string, string> = {};
+  readonly #reports: HostReport[] = [];
+  readonly #troubles: string[] = [];
+  readonly #found = new Set<string>();
+  #since = 0;
+  /** The steps in hand → `Date.now()` at their start. */
+  readonly #inHand = new Map<Step, number>();
+
+  /** @param archive folder of the backups on this machine */
+  constructor(archive: string, log: RunLog = new EngineLog()) {
+    this.log = log;
+    this.#archive = archive;
+  }
+
+  judged(
+    label: string,
+    { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: Judgement,
+  ): void {
+    for (const fault of degraded) this.detail(label, `degraded: ${formatFault(fault)}`);
+    if (degraded.length > 0) this.#degraded = degraded;
+    for (const line of dependents) this.detail(label, `dependent: ${line}`);
+    if (room.length > 0) this.#room = room;
+    for (const note of notes) {
+      this.detail(label, `note: ${note}`);
+      if (!routine.includes(note)) this.#notes.add(note);
+    }
+    for (const item of left) this.#left.add(item);
+  }
+
+  /** Adds something that an administrator should know before agreeing. */
+  note(text: string): void {
+    this.#notes.add(text);
+  }
+
+  /** @param due will the steps be done? A resource that takes backups may find that out later */
+  planned(
+    { type, beside, brief }: Pick<PlannedPart, "type" | "beside" | "brief">,
+    label: string,
+    steps: readonly Step[],
+    due: boolean,
+  ): void {
+    this.#parts.push({ type, beside, label, steps, due, open: [], ...(brief === undefined ? {} : { brief }) });
+  }
+
+  /** Marks a resource as due although its inputs are the same: it has pending steps. */
+  isDue(label: string, open: readonly string[]): void {
+    for (const part of this.#parts) {
+      if (part.label !== label || part.open.length > 0) continue;
+      Object.assign(part, { due: true, open });
+      if (this.log.hasEngine) this.detail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
+    }
+  }
+
+  /** A detail for `--diff`: a preview shows it in front of the plan, any other run at once. */
+  detail(label: string, text: string): void {
+    if (!this.log.hasEngine || (this.log.command.diff && !this.previews)) this.log.now(undefined, label, text);
+    else if (this.log.command.diff) this.#details.push({ label, text });
+  }
+
+  /** Something changed since the last `up`: `pulumi refresh` tells it, a plan has it among its steps. */
+  changed(label: string, text: string): void {
+    if (!this.log.hasEngine) this.log.now(undefined, label, text);
+    else this.#drift.push(`[${label}] ${text}`);
+  }
+
+  /** Called after the last resource of `pulumi refresh`. */
+  async showDrift(): Promise<void> {
+    if (this.log.hasEngine && this.log.command.refreshes) await this.log.page(this.#drift.splice(0).join("\n"));
+  }
+
+  /**
+   * Called after the last resource of a preview.
+   * @param labels of all resources, in the chain's order
+   * @returns a refusal if the plan is not the approved one
+   */
+  async showPlan(
+    world: World,
+    change: Change,
+    before: HostAddresses | undefined,
+    labels: readonly string[],
+  ): Promise<Refusal | undefined> {
+    if (!this.log.hasEngine) return undefined;
+    // resources that run at the same time are checked in any order
+    const inOrder = <T extends { readonly label: string }>(some: readonly T[]): T[] =>
+      some.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
+    const parts = inOrder(this.#parts).filter(({ due }) => due);
+    const plan: Plan = {
+      world,
+      change,
+      before,
+      parts,
+      notes: [...leftUndone({ change, before, parts }), ...this.#notes],
+      left: [...this.#left],
+      room: this.#room,
+      degraded: this.#degraded.map(formatFault),
+      secondsOf: await usualSeconds(this.#archive),
+    };
+    const planFile = process.env[planVariable];
+    if (planFile !== undefined)
+      writeFileSync(planFile, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
+    const name = planHash(outlineOf(plan));
+    const refusal = refusalUnlessApproved(name);
+    if (refusal !== undefined) return refusal;
+    const more = this.log.command.diff ? [] : ["every file and command: --diff"];
+    const page = planPage(plan, [`plan ${name}`, ...more].join(" · "));
+    const details = inOrder(this.#details).map(({ label, text }) => withLabel(label, text));
+    await this.log.page([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
+    return undefined;
+  }
+
+  begun(): void {
+    this.#since ||= Date.now();
+  }
+  begins(step: Step): void {
+    this.#inHand.set(step, Date.now());
+  }
+
+  /** Ctrl-C: says at once what is finished first; of several steps in hand, the one that takes longest. */
+  async interrupted(): Promise<void> {
+    const inHand = [...this.#inHand];
+    const secondsOf = await usualSeconds(this.#archive);
+    const [longest] = inHand
+      .map(([step, since]) => ({ step, left: secondsOf(step) - (Date.now() - since) / 1000 }))
+      .toSorted((a, b) => b.left - a.left);
+    if (longest === undefined) return;
+    const { step, left } = longest;
+    const time = left > 1 ? `, about ${formatDuration(left, "estimate")} more` : "";
+    await this.log.page(
+      `interrupted. First the step in hand ends: ${stepLabel(step)}${time}. No other is begun; \`pulumi up\` goes on from there.`,
+    );
+  }
+  done(label: string, step: Step): void {
+    this.#inHand.delete(step);
+    this.#done.push({ label, step });
+  }
+  leftBehind(host: string, why: string): void {
+    this.#leftBehind[host] = why;
+  }
+  /** A step has found something that does not stop the run. It is also shown at once, since the run may not finish. */
+  found(note: string): void {
+    if (!this.#found.has(note)) void this.log.page(`note: ${note}`);
+    this.#found.add(note);
+  }
+  /** What a step of the last resource has found. */
+  reported(step: Step, record: object): void {
+    if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
+    else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterProof).troubles);
+  }
+
+  get hasEnd(): boolean {
+    return this.log.hasEngine && this.#done.length > 0;
+  }
+
+  /** The masters' faults that were not there before the first step. */
+  newFaults(world: World, change: Change): MasterFault[] {
+    return findMasterFaults(world, afterReturn(change)).filter(
+      (fault) => !this.#degraded.some(({ master, part }) => master === fault.master && part === fault.part),
+    );
+  }
+
+  /** Called after the last resource of an update, if it `hasEnd`. */
+  async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
+    const page = endPage({
+      retired: retiringHosts(change).filter(
+        (name) => before !== undefined && leavingNow(change, before).includes(name),
+      ),
+      retiredNodes: leavingNodeNames(change),
+      outOfEtcd: leavingMembers(change).filter((name) => staysAs(name, change, "master")),
+      joined: rejoiningMasters(change),
+      returned: Object.keys(returningHosts(change)),
+      adopted: before === undefined ? stayingMasters(change) : [],
+      added: adoptedNow(change, before),
+      steps: this.#done.length,
+      seconds: (Date.now() - this.#since) / 1000,
+      standing: standingNow(world, afterReturn(change)),
+      degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
+      backups: this.#done.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
+      troubles: this.#troubles,
+      notes: [...this.#found],
+      reports: this.#reports,
+      leftBehind: this.#leftBehind,
+      never: neverAgain({ world, change }),
+      dependents: dependentsInChange(change),
+    });
+    await this.log.page(page);
+  }
+}

@@ -1,0 +1,256 @@
+/** What all resources of a run share: the configuration, the connections, the facts, and the lock. */
+import { randomBytes } from "node:crypto";
+import { resolve } from "node:path";
+import { type Encryption, readEncryption } from "../../backup/store/encrypt.ts";
+import { withFirstSeen } from "../../cluster/api/initial-state.ts";
+import type { HostAddresses, Unreachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import type { LogInSettings, Settings } from "../../formats/settings.ts";
+import { armFaults } from "../../remote/fault-injection/inject.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import type { Lock } from "../../remote/lock/take-lock.ts";
+import { currentMoment, elapsedSince } from "../../remote/machine/clock.ts";
+import { engineAnswers, requireEngine } from "../../remote/machine/engine.ts";
+import { expandHome } from "../../remote/machine/home.ts";
+import { withTiming } from "../../remote/machine/timings.ts";
+import type { RunRecord, RunSubject } from "../../remote/record/run-record.ts";
+import type { Connections } from "../../remote/ssh/connections.ts";
+import {
+  type KnownHosts,
+  adoptedMasters,
+  hasOperation,
+  leavingMasters,
+  leavingMembers,
+  leavingNodes,
+  logInsOf,
+  rejoiningMasters,
+  returningHosts,
+  stayingAs,
+} from "../model/change-hosts.ts";
+import { ownLogInOf } from "../model/logins.ts";
+import { type LearntFacts, nothingLearnt } from "../model/shared-facts.ts";
+import type { Step } from "../model/step.ts";
+import type { Change, ExtraFacts, World } from "../model/world.ts";
+import { CachedLooks, type ChangedFacts } from "./fact-cache.ts";
+import { Interruption } from "./interruption.ts";
+import type { Clock, Probes } from "./probes.ts";
+import { RunPages } from "./run-pages.ts";
+
+/** Seconds after which a connection that nobody uses is closed. */
+const idleSeconds = 120;
+
+/**
+ * The boundary between deciding and doing: a run collects every fact and carries out every step through its driver.
+ * The code above it decides which hosts are queried, and does Preflight, plans, scheduling, verification and pages.
+ */
+export interface Driver {
+  readonly clock: Clock;
+  readonly probes: Probes;
+  /** Carries out one step. @see StepAction.apply */
+  apply(context: StepContext, step: Step): Promise<unknown>;
+  /** @param say reports that a host's journal cannot be written */
+  connect(settings: Settings["ssh"], say: (text: string) => void): HostConnections;
+  /** Takes the lock on all of these hosts, or on none. @throws Refusal if another run holds it */
+  lock(hosts: readonly RemoteHost[], run: string): Promise<ClusterLock>;
+  /** @param say reports that the record cannot be written */
+  openRecord(archive: string, run: string, say: (text: string) => void): AuditRecord;
+}
+
+export type HostConnections = Omit<Connections, "shownKey">;
+export type ClusterLock = Omit<Lock, "add">;
+export type AuditRecord = Pick<RunRecord, keyof RunRecord>;
+
+export interface StepContext {
+  readonly session: Session;
+  readonly change: Change;
+  readonly learnt: LearntFacts;
+  /** One line of progress, shown under the resource's name. */
+  readonly say: (text: string) => void;
+}
+
+export interface SessionOptions {
+  readonly pages?: RunPages;
+  /** For the record: the run is not an `up`. */
+  readonly only?: RunSubject["only"];
+}
+
+export class Session {
+  readonly settings: Settings;
+  #driver: Driver;
+  readonly connections: HostConnections;
+  readonly record: AuditRecord;
+  readonly pages: RunPages;
+  readonly interruption = new Interruption(
+    () => {
+      // the engine asks the same when all is done
+      if (this.#steps === 0) return;
+      this.record.interrupt();
+      void this.pages.interrupted();
+    },
+    () => this.record.interrupt(),
+  );
+  /** Names this run in file names, locks and messages. */
+  readonly run: string;
+  readonly date: string;
+  /** The name of this run's set of backups. */
+  readonly set: string;
+  readonly #made = currentMoment();
+  #learnt = nothingLearnt;
+  readonly #looks = new CachedLooks(this);
+  #lock: Promise<ClusterLock> | undefined;
+  readonly #once = new Map<string, Promise<unknown>>();
+  readonly #only: RunSubject["only"];
+  /** The SSH settings of hosts whose lines were deleted. */
+  readonly #logIns: Record<string, LogInSettings> = {};
+  #steps = 0;
+  readonly #engineWatch: NodeJS.Timeout;
+
+  constructor(settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
+    this.settings = settings;
+    this.#driver = driver;
+    this.#only = only;
+    const began = new Date(driver.clock.now()).toISOString().replaceAll(/[-:]/g, "");
+    this.run = `${began.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
+    this.date = began.slice(0, 8);
+    this.set = `${this.date}-${this.run}`;
+    this.pages = pages ?? new RunPages(this.archive);
+    const say = (text: string): void => void this.pages.log.page(text);
+    this.record = driver.openRecord(this.archive, this.run, say);
+    armFaults(settings.lab);
+    this.#engineWatch = this.#watchEngine();
+    this.connections = driver.connect(settings.ssh, say);
+  }
+
+  get driver(): Driver {
+    return this.#driver;
+  }
+
+  /** Facts that are collected from now on come from these probes. */
+  replaceProbes(probes: Partial<Probes>): void {
+    this.#driver = { ...this.#driver, probes: { ...this.#driver.probes, ...probes } };
+  }
+
+  get learnt(): LearntFacts {
+    return this.#learnt;
+  }
+  learn(more: Partial<LearntFacts>): void {
+    this.#learnt = { ...this.#learnt, ...more };
+  }
+
+  /** The folder of the off-host copies. */
+  get archive(): string {
+    return resolve(expandHome(this.settings.backup.archive));
+  }
+
+  /** A host of the configuration, or one that leaves, by name and address. */
+  host(name: string, address: string): RemoteHost {
+    return this.connections.host({ name, address, logIn: ownLogInOf(this.settings, name) ?? this.#logIns[name] });
+  }
+
+  /** @see CachedLooks.forget */
+  forget(changes?: ChangedFacts): void {
+    this.#looks.forget(changes);
+  }
+
+  /** @see CachedLooks.at */
+  async look(
+    change: Change,
+    begun?: ReadonlySet<string>,
+    asks?: readonly ExtraFacts[],
+  ): Promise<{ world: World; change: Change }> {
+    Object.assign(this.#logIns, logInsOf(change));
+    const result = await withTiming("look", (asks ?? []).join(), () => this.#looks.at(change, begun, asks));
+    this.learn({ before: withFirstSeen(this.#learnt.before, result.world.cluster) });
+    return result;
+  }
+
+  /** @see CachedLooks.hosts */
+  hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>> {
+    return this.#looks.hosts(hosts);
+  }
+
+  /** The key for the off-host copies, if they are encrypted. @throws Refusal for an invalid key file */
+  encryption(): Promise<Encryption | undefined> {
+    const { encrypt } = this.settings.backup;
+    return this.once("encryption", async () => (encrypt === undefined ? undefined : readEncryption(encrypt)));
+  }
+
+  /** Work that is done once in a run, whoever asks for it; after a failure it is tried again. */
+  once<T>(name: string, work: () => Promise<T>): Promise<T> {
+    const known = this.#once.get(name) as Promise<T> | undefined;
+    if (known !== undefined) return known;
+    const begun = work();
+    this.#once.set(name, begun);
+    begun.catch(() => this.#once.delete(name));
+    return begun;
+  }
+
+  /** Must precede every change on a host: pulumi is alive, the lock is ours, and the run is in the record. */
+  async permit(change: KnownHosts): Promise<void> {
+    await requireEngine();
+    const masters = stayingAs(change, "master");
+    if (this.#lock === undefined) this.record.prepare();
+    this.#lock ??= this.driver
+      .lock(
+        Object.entries(masters).map(([name, address]) => this.host(name, address)),
+        this.run,
+      )
+      .then((lock) => {
+        this.connections.guardBy((decided) => lock.guard(decided));
+        // another run may have changed the hosts since we looked at them
+        if (lock.freeFor <= elapsedSince(this.#made) / 1000 + 2) this.forget();
+        return lock;
+      });
+    const lock = await this.#lock.catch((error: unknown) => {
+      this.#lock = undefined;
+      throw error;
+    });
+    await lock.prove();
+    const members = leavingMembers(change);
+    await this.record.begin({
+      leaves: leavingMasters(change),
+      stays: Object.keys(masters),
+      ...(members.length > 0 && { members }),
+      ...(hasOperation(change, "nodeRemoval") && { nodes: Object.keys(leavingNodes(change)) }),
+      ...(hasOperation(change, "return") && { returns: Object.keys(returningHosts(change)) }),
+      ...(rejoiningMasters(change).length > 0 && { joins: rejoiningMasters(change) }),
+      ...(adoptedMasters(change).length > 0 && { adopts: adoptedMasters(change) }),
+      ...(this.#only && { only: this.#only }),
+    });
+  }
+
+  /** Runs a step on a host, and forgets the facts that it outdates. An orphaned provider never ends within it. */
+  async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
+    this.#steps += 1;
+    // a step that says what it changes says too when it needs fresh facts
+    if (changes === "everything") this.#looks.forget(changes, host);
+    try {
+      return await work();
+    } finally {
+      this.#steps -= 1;
+      this.#looks.forget(changes, host);
+    }
+  }
+
+  /** The provider of a killed pulumi would stay, and hold the lock, for ever: it ends itself, between two steps. */
+  #watchEngine(): NodeJS.Timeout {
+    return setInterval(() => {
+      this.connections.rest(idleSeconds);
+      void engineAnswers().then(async (alive) => {
+        if (alive || this.#steps > 0) return;
+        this.record.end("pulumi is gone");
+        await this.close();
+        process.exit(1);
+      });
+    }, 2000).unref();
+  }
+
+  /** Ends the run, lets the lock go and hangs up. */
+  async close(): Promise<void> {
+    clearInterval(this.#engineWatch);
+    this.record.end();
+    (await this.#lock?.catch(() => undefined))?.release();
+    this.#lock = undefined;
+    await this.connections.close();
+  }
+}

@@ -1,0 +1,145 @@
+/** What carrying out a step needs: its context, the shape of its action, and operations that many steps share. */
+import { type ClusterFacts, type PodFacts, clusterFacts } from "../../cluster/api/facts.ts";
+import { ocEnvironment } from "../../cluster/api/oc-environment.ts";
+import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
+import type { FileReplacement } from "../../cluster/host/facts.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { encodeLike, originalBytes, replaceFile } from "../../remote/host/files.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { waitSeconds } from "../../remote/machine/clock.ts";
+import { requireEngine } from "../../remote/machine/engine.ts";
+import { addressInChange } from "../model/change-hosts.ts";
+import { withDeclaredNames } from "../model/host-names.ts";
+import { nodeNameOf } from "../model/identity.ts";
+import type { Step, Steps } from "../model/step.ts";
+import type { Change, World } from "../model/world.ts";
+import type { ChangedFacts } from "./fact-cache.ts";
+import type { StepContext } from "./session.ts";
+
+/** A host of the change by its name, wherever it is declared. */
+export function hostOfChange(context: StepContext, name: string): RemoteHost {
+  const { inventory } = context.change.settings;
+  const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
+  if (address === undefined) throw new Error(`no host of the name ${name} is declared`);
+  return context.session.host(name, address);
+}
+
+/** Asked before every change on a host: pulumi is alive, and the lock is ours. */
+export const permitChange = (context: StepContext): Promise<void> => context.session.permit(context.change);
+
+/**
+ * Asks until the answer is `done`; meanwhile it reports what was `seen` every 15 s.
+ * @param seconds the longest wait
+ * @param every seconds between two questions, or a function of the number of pauses so far
+ * @throws Error with `what` and the last answer
+ */
+export async function waitForAnswer<T>(
+  context: StepContext,
+  what: string,
+  seconds: number,
+  ask: () => Promise<{ done: T } | { seen: string }>,
+  every: number | ((pauses: number) => number) = 1,
+): Promise<T> {
+  const started = Date.now();
+  let reportedAt = started;
+  for (let pauses = 0; ; pauses += 1) {
+    await requireEngine();
+    const answer = await ask();
+    if ("done" in answer) return answer.done;
+    const elapsed = (Date.now() - started) / 1000;
+    if (elapsed > seconds) throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${answer.seen}`);
+    if (Date.now() - reportedAt > 15_000) {
+      reportedAt = Date.now();
+      context.say(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${answer.seen}`);
+    }
+    await waitSeconds(typeof every === "number" ? every : every(pauses));
+  }
+}
+
+/** Seconds between two cheap questions, where every later step waits for the answer. */
+export const shortPause = 0.25;
+
+/** A kept copy carries the run's name, so that no run overwrites that of another. */
+export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
+
+/** How a kind of step is done on the hosts. Each resource has those of its own steps. */
+export interface StepAction<Name extends keyof Steps> {
+  /**
+   * Does it, and proves it.
+   * @returns an object is remembered among the resource's outputs: the record of a backup, a report
+   * @throws RemoteError or Error when it is not done and proved; Refusal when it may not be done
+   */
+  readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
+  /** Which cached facts the step outdates; by default all. */
+  readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
+  /** After a lost answer: why the step is not proved, where `apply` proves more than the plan looks at. */
+  readonly unproved?: (step: Step<Name>, world: World, change: Change) => string | undefined;
+  /** After a lost answer: seconds that the effect may take to show on the step's host; 10 by default. */
+  readonly patience?: number;
+}
+
+export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
+
+/** A command of `oc`, as system:admin. */
+export const ocAsAdmin = (args: readonly string[]): string => `${ocEnvironment} ${sh`oc ${args}`}`;
+
+/** The cluster's Nodes, queried through `host`. This and the next two throw an Error if the query fails. */
+export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
+  (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;
+
+/** The endpoints of the `kubernetes` Service. */
+export const queryEndpoints = async (context: StepContext, host: string): Promise<ClusterFacts["endpoints"]> =>
+  (await queryCluster(context, host, endpointsProbe(), "endpoints")).endpoints;
+
+export async function queryPods(context: StepContext, host: string, node: string): Promise<readonly PodFacts[]> {
+  const probe = podsProbe(node, nodeNameOf(node, context.change));
+  return (await queryCluster(context, host, probe, `pods:${node}`)).pods[node] ?? [];
+}
+
+async function queryCluster(context: StepContext, host: string, probe: string, part: string): Promise<ClusterFacts> {
+  const stdout = await askForOutput(context, host, probe, "asking the cluster", 90);
+  const facts = withDeclaredNames(clusterFacts(stdout, [part]), context.change);
+  if (facts.unknown.length > 0)
+    throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
+  return facts;
+}
+
+/** Replaces a file on a host, if it is still what was read; the old one is kept beside it. */
+export async function applyEdit(
+  context: StepContext,
+  host: RemoteHost,
+  edit: FileReplacement,
+  validate?: (temporary: string) => string,
+): Promise<void> {
+  await replaceFile(host, {
+    path: edit.before.path,
+    expected: edit.before.sha256,
+    content: encodeLike(originalBytes(edit.before), edit.after),
+    keepAs: keptCopyPath(context, edit.before.path),
+    deadline: 60,
+    keepsTime: edit.keepsTime === true,
+    ...(validate === undefined ? {} : { validate }),
+  });
+}
+
+/** Stopped and disabled, and read back: `systemctl` says success for units that start again at once. */
+export async function disableService(context: StepContext, name: string, unit: string): Promise<void> {
+  const host = hostOfChange(context, name);
+  const service = `${unit}.service`;
+  await host.run(sh`systemctl disable --now ${service} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
+  const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
+  const { stdout } = await host.ask(sh`systemctl is-active ${service}; systemctl is-enabled ${service}`, options);
+  if (/^(active|activating|enabled)$/m.test(stdout))
+    throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
+}
+
+/** What a read-only script prints on a host, whatever its exit status. @param deadline seconds */
+export async function askForOutput(
+  context: StepContext,
+  host: string,
+  script: string,
+  what: string,
+  deadline: number,
+): Promise<string> {
+  return (await hostOfChange(context, host).ask(script, { what, deadline, ok: "any" })).stdout;
+}

@@ -1,0 +1,62 @@
+/** How long a step usually takes: in earlier runs on this cluster, or else as it was measured on the lab. */
+import { median } from "../../formats/collections.ts";
+import type { RecordEntry } from "../../remote/record/entries.ts";
+import type { Step } from "../model/step.ts";
+import { endOfTranscript } from "./transcript-end.ts";
+
+/** Measured on the lab; what is not here takes a second. `leases`: controllers go off, until others lead. */
+const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
+  backup: 4,
+  snapshot: 6,
+  drill: 20,
+  prune: 0,
+  "hand-over": 4,
+  balance: 7,
+  "put-back": 3,
+  "delete-finished": 2,
+  drain: 5,
+  "drain-node": 12,
+  scale: 4,
+  leases: 18,
+  "disable-manifest": 3,
+  "stop-leader": 10,
+  "remove-member": 6,
+  "join-member": 20,
+  "restore-credentials": 3,
+  "restore-master": 8,
+  "take-out": 4,
+  "remove-lost-member": 8,
+  "enable-manifest": 12,
+  "restore-node": 5,
+  "restart-master": 17,
+  "restart-flannel": 1,
+  "await-endpoints": 5,
+  "delete-node": 2,
+  "prove-cluster": 4,
+  "record-cleanup": 0,
+  "record-end": 0,
+};
+
+/** @param archive folder that holds the transcript */
+export async function usualSeconds(archive: string): Promise<(step: Step) => number> {
+  const times = new Map<string, number[]>();
+  for (const line of (await endOfTranscript(archive)).split("\n")) {
+    const entry = doneStepOn(line);
+    if (entry !== undefined) times.set(entry.kind, [...(times.get(entry.kind) ?? []), entry.seconds]);
+  }
+  return (step) => {
+    const kind = step.do === "disable-manifest" && step.lease ? "leases" : step.do;
+    return median(times.get(kind) ?? []) ?? measuredSeconds[kind] ?? 1;
+  };
+}
+
+function doneStepOn(line: string): { kind: string; seconds: number } | undefined {
+  if (!line.includes('"kind":"step"') || !line.includes('"result":"done"')) return undefined;
+  try {
+    const entry = JSON.parse(line) as RecordEntry;
+    if (entry.kind !== "step" || entry.state !== "end") return undefined;
+    return { kind: entry.resource === "Controllers" ? "leases" : entry.does, seconds: entry.seconds };
+  } catch {
+    return undefined;
+  }
+}

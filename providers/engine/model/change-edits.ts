@@ -1,0 +1,84 @@
+/** Derives one change from another. Each function replaces one value in all hosts: a host that is not given loses it. */
+import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
+import { type ClusterHosts, type Role, withoutEtcdRole } from "../../formats/roles.ts";
+import {
+  type ChangeHost,
+  type HostOperations,
+  type KnownHosts,
+  type LostRoles,
+  leavesAs,
+  leavingHosts,
+  stayingHosts,
+} from "./change-hosts.ts";
+
+type ByName<V> = Readonly<Record<string, V>>;
+type Edit<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
+
+/** The object with one value replaced or removed; undefined if it has nothing left. */
+function withValue<T extends object, K extends keyof T>(
+  fields: T | undefined,
+  key: K,
+  value: T[K] | undefined,
+): T | undefined {
+  if (fields?.[key] === value) return fields;
+  const result = filterKeys({ ...fields, [key]: value }, (_key, each) => each !== undefined);
+  return Object.keys(result).length === 0 ? undefined : (result as T);
+}
+
+const edit =
+  <V>(set: (host: ChangeHost | undefined, value: V | undefined) => ChangeHost | undefined): Edit<V> =>
+  (change, values) => ({
+    ...change,
+    hosts: mapValues<unknown, ChangeHost>({ ...change.hosts, ...values }, (_host, name) =>
+      set(ownValue(change.hosts, name), ownValue(values, name)),
+    ),
+  });
+
+const editField = <K extends keyof ChangeHost>(key: K): Edit<ChangeHost[K]> =>
+  edit<ChangeHost[K]>((host, value) => withValue(host, key, value));
+
+const editOperation = <K extends keyof HostOperations>(kind: K): Edit<HostOperations[K]> =>
+  edit<HostOperations[K]>((host, value) => withValue(host, "operations", withValue(host?.operations, kind, value)));
+
+const editLost = <K extends keyof LostRoles>(role: K): Edit<LostRoles[K]> =>
+  edit<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
+
+/** The same edit with one value for all the hosts that are named. */
+const byNames =
+  <V>(withValues: Edit<V>, value: NonNullable<V>) =>
+  <T extends KnownHosts>(change: T, names: readonly string[]): T =>
+    withValues(change, Object.fromEntries(names.map((name) => [name, value])));
+
+/** These hosts come first, in their order. */
+export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHosts): T {
+  const edited = editField("keeps")(change, staying);
+  return { ...edited, hosts: { ...staying, ...edited.hosts } };
+}
+
+export const withLeaving = editOperation("removal");
+export const withNodesLeaving = editOperation("nodeRemoval");
+export const withReturning = editOperation("return");
+export const withAdopted = byNames(editOperation("adoption"), { after: "scale-up" });
+export const withRetired = editLost("master");
+export const withRemovedMembers = editLost("etcd");
+export const withRetiredNodes = editLost("node");
+export const withHostNames = editField("names");
+export const withLogIns = editField("logIn");
+
+const withoutMembers = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
+  names.length === 0 ? change : withStaying(change, withoutEtcdRole(stayingHosts(change), names));
+
+/** These masters lose the role `etcd` until they have joined. */
+export const withRejoining = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
+  byNames(editOperation("rejoin"), true)(withoutMembers(change, names), names);
+
+/** These hosts lose the role `etcd`. */
+export const withDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
+  byNames(editField("isMemberDown"), true)(withoutMembers(change, names), names);
+
+/** The change as far as hosts leave in this role. */
+export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>
+  withLeaving(
+    change,
+    filterKeys(leavingHosts(change), (name) => leavesAs(name, change, role)),
+  );

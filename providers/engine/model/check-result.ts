@@ -1,0 +1,51 @@
+/** The result of one of Preflight's checks. */
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import { Refusal, Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
+import type { MasterFault } from "./health/fault.ts";
+import type { Change, World } from "./world.ts";
+
+export interface Judgement {
+  /** Empty: the change may be done. */
+  readonly refusals: readonly Refusal[];
+  /** Refusals that may pass by themselves within a minute: an API that a killed run was restarting. */
+  readonly passing: readonly Refusal[];
+  /** What is worth knowing and no reason to refuse. */
+  readonly notes: readonly string[];
+  /** The notes that only `--diff` shows: they report nothing unusual, or the plan's page has them already. */
+  readonly routine?: readonly string[];
+  /** Work that is left to the administrator, in short. */
+  readonly left?: readonly string[];
+  /** What the pods that move ask for, and which would stay Pending. */
+  readonly room?: readonly string[];
+  /** What depends on the hosts that are being retired, and which checks could not be made; one sentence each. */
+  readonly dependents?: readonly string[];
+  /** What is wrong with the remaining masters. */
+  readonly degraded?: readonly MasterFault[];
+}
+
+export type PreflightCheck = (world: World, change: Change, before: HostAddresses | undefined) => Partial<Judgement>;
+
+/** The results of several checks as one, in their order. */
+export const joinJudgements = (parts: readonly Partial<Judgement>[]): Required<Judgement> => ({
+  refusals: parts.flatMap(({ refusals = [] }) => refusals),
+  passing: parts.flatMap(({ passing = [] }) => passing),
+  notes: parts.flatMap(({ notes = [] }) => notes),
+  routine: parts.flatMap(({ routine = [] }) => routine),
+  left: parts.flatMap(({ left = [] }) => left),
+  room: parts.flatMap(({ room = [] }) => room),
+  dependents: parts.flatMap(({ dependents = [] }) => dependents),
+  degraded: parts.flatMap(({ degraded = [] }) => degraded),
+});
+
+export const trueUnlessRefused = (ask: () => boolean): boolean => unlessRefused(ask) ?? true;
+
+export function refusalsFrom(ask: () => unknown): Refusal[] {
+  try {
+    ask();
+    return [];
+  } catch (error) {
+    if (error instanceof Unanswered) return [];
+    if (error instanceof Refusal) return [error];
+    throw error;
+  }
+}

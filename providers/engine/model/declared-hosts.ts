@@ -1,0 +1,87 @@
+/** Protects declared hosts: a name or address that one of them has is never removed on behalf of a leaving host. */
+import { canonicalAddress } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { withRole } from "../../formats/roles.ts";
+import { withLeaving } from "./change-edits.ts";
+import {
+  keepsBalancer,
+  leavingHostNames,
+  leavingHosts,
+  logInsOf,
+  returningHosts,
+  stayingHosts,
+} from "./change-hosts.ts";
+import { hostsOfStayingMembers } from "./identity.ts";
+import { withLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
+import type { Change } from "./world.ts";
+
+/** A declared host that has the name or address of a leaving one. */
+export interface Successor {
+  readonly name: string;
+  /** Where it is declared, below `openshift-masters:`. */
+  readonly role: string;
+  /** What both have. */
+  readonly by: string;
+}
+
+interface DeclaredEntry {
+  readonly address?: string | undefined;
+  readonly sshAddress?: string | undefined;
+}
+
+/** Every declared host: its role, its name, and its entry. */
+export function declaredEntries(change: Change): [role: string, name: string, DeclaredEntry][] {
+  const withSsh = (address: string, name: string) => ({ address, sshAddress: logInsOf(change)[name]?.sshAddress });
+  const { nodes, loadBalancers, etcd } = change.settings;
+  const byRole = {
+    masters: mapValues(withRole({ ...stayingHosts(change), ...returningHosts(change) }, "master"), withSsh),
+    "etcd.hosts": etcd.hosts,
+    nodes,
+    loadBalancers,
+  };
+  return Object.entries(byRole).flatMap(([role, hosts]) =>
+    Object.entries<object>(hosts).map(([name, entry]): [string, string, DeclaredEntry] => [role, name, entry]),
+  );
+}
+
+/** The declared host that has this one's name or address now. A host that keeps another role does not succeed itself. */
+export function successorOf(name: string, change: Change): Successor | undefined {
+  const addresses = new Set(
+    [leavingHosts(change)[name]?.address ?? name, logInsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
+  );
+  for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
+    if (other === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
+    if (other === name && role !== "etcd.hosts" && isItselfWithoutEtcd(name, address, change)) continue;
+    if (other === name) return { name: other, role, by: `the name ${name}` };
+    const shared = [address, sshAddress].find(
+      (candidate) => candidate !== undefined && addresses.has(canonicalAddress(candidate)),
+    );
+    if (shared !== undefined) return { name: other, role, by: `the address ${shared}` };
+  }
+  return undefined;
+}
+
+function isItselfWithoutEtcd(name: string, declared: string | undefined, change: Change): boolean {
+  const leaving = leavingHosts(change)[name];
+  if (leaving === undefined || leaving.roles.includes("master")) return false;
+  const isThere = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
+  return isThere && !(name in hostsOfStayingMembers(change));
+}
+
+/** The change without the leaving hosts that have a successor: no plan is ever made for them. */
+function withoutSucceeded(change: Change): Change {
+  const leaves = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
+  return Object.keys(leaves).length === leavingHostNames(change).length ? change : withLeaving(change, leaves);
+}
+
+/** The change that a resource plans for: only one that retires nodes has them among the hosts that leave. */
+export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string }, change: Change): Change {
+  const hosts = withoutSucceeded(withoutLeavingNodes(change));
+  return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
+}
+
+/** A sentence to append to advice that turns a machine off; empty unless a declared haproxy runs there. */
+export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
+  settings.loadBalancers[name]?.kind === "haproxy"
+    ? `. ${name} also runs a declared load balancer: move its clients to another one first`
+    : "";

@@ -1,0 +1,133 @@
+/**
+ * The definition of a healthy master, for Preflight, the summary and `doctor`. Faults are only reported: an
+ * administrator may have turned a part off on purpose.
+ */
+import type { ClusterFacts } from "../../../cluster/api/facts.ts";
+import { sdnNamespace } from "../../../cluster/api/sdn.ts";
+import { ifReachable, isReachable } from "../../../cluster/host/facts.ts";
+import { type MasterFacts, hasRunningControllers, isManifestDisabled } from "../../../cluster/master/facts.ts";
+import { controllersPod, masterPaths } from "../../../cluster/paths.ts";
+import { addressMatcher } from "../../../formats/addresses.ts";
+import { escapeControls, sh } from "../../../formats/text/quote.ts";
+import { stayingMasters } from "../change-hosts.ts";
+import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../identity.ts";
+import { hasMember } from "../members.ts";
+import type { Change, World } from "../world.ts";
+import type { HealthPart, MasterFault, PartFault } from "./fault.ts";
+import { findPoolFaults } from "./pools.ts";
+
+interface Subject {
+  readonly master: string;
+  readonly facts: MasterFacts;
+  readonly world: World;
+  readonly change: Change;
+}
+
+/** The faults of all remaining masters. */
+export const findMasterFaults = (world: World, change: Change): MasterFault[] =>
+  stayingMasters(change).flatMap((master) => faultsOfMaster(master, world, change));
+
+function faultsOfMaster(master: string, world: World, change: Change): MasterFault[] {
+  const inPart = (part: HealthPart, faults: readonly PartFault[]): MasterFault[] =>
+    faults.map(({ problem, fix }) => ({ master, part, problem: escapeControls(problem), fix: escapeControls(fix) }));
+  const facts = world.hosts[master];
+  if (!isReachable(facts)) return inPart("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
+  const subject = { master, facts, world, change };
+  const node = nodeFaults(subject);
+  // a part is left out while another one that it depends on is at fault
+  const isServing = facts.readiness.ready;
+  return [
+    ...inPart("api", isServing ? [] : [apiFault(subject)]),
+    ...inPart("controllers", hasRunningControllers(facts) ? [] : [controllersFault(subject)]),
+    ...inPart("member", memberFaults(subject)),
+    ...inPart("node", node),
+    ...inPart("pool", isServing ? findPoolFaults(master, world, change) : []),
+    ...inPart("endpoints", isServing ? endpointFaults(subject) : []),
+    ...inPart("sdn", node.length === 0 ? sdnFaults(subject) : []),
+  ];
+}
+
+const howToEnable = (manifest: string): string =>
+  `move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
+
+const apiFault = ({ master, facts }: Subject): PartFault =>
+  isManifestDisabled(facts, "apiserver.yaml")
+    ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${howToEnable("apiserver.yaml")}` }
+    : {
+        problem: `the API of ${master} is not ready (${facts.readiness.seen})`,
+        fix: "see `master-logs api api` on that host",
+      };
+
+function controllersFault({ master, facts }: Subject): PartFault {
+  const { manifest } = controllersPod;
+  if (isManifestDisabled(facts, manifest))
+    return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${howToEnable(manifest)}` };
+  const fix = facts.pods.includes(manifest)
+    ? "see `master-logs controllers controllers` on that host"
+    : `copy ${masterPaths.pods}/${manifest} from another master`;
+  return { problem: `the controllers of ${master} are not running`, fix };
+}
+
+function memberFaults({ master, facts, world, change }: Subject): PartFault[] {
+  if (!Object.hasOwn(hostsOfStayingMembers(change), master)) return [];
+  if (hasMember(master, world, change) === false)
+    return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/etcd.md)" }];
+  if (facts.etcd?.healthy === true) return [];
+  const fix = "see `master-logs etcd etcd` on that host, and docs/etcd.md";
+  return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
+}
+
+/** A query that failed leaves its facts empty. */
+function answered({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
+  return isReachable(cluster) && !cluster.unknown.some((why) => why.startsWith(`${query}:`)) ? cluster : undefined;
+}
+
+const unchecked = (what: string, command: string): PartFault => ({
+  problem: `${what} could not be checked`,
+  fix: `make \`${command}\` work on the masters`,
+});
+
+function nodeFaults({ master, facts, world, change }: Subject): PartFault[] {
+  const cluster = answered(world, "nodes");
+  if (cluster === undefined) return [unchecked(`the Node of ${master}`, "oc get nodes")];
+  const node = cluster.nodes.find(({ name }) => name === master);
+  if (node?.ready === true) return [];
+  const { unit = "atomic-openshift-node", active = false } = facts.nodeService ?? {};
+  const run = (verb: string): string => `run \`systemctl ${verb} ${unit}\` on that host`;
+  if (node === undefined) return [{ problem: `${master} has no Node`, fix: `to register it, ${run("restart")}` }];
+  const fix = active ? `see \`${sh`oc describe node ${nodeNameOf(master, change)}`}\`` : run("enable --now");
+  return [{ problem: `the Node of ${master} is NotReady`, fix }];
+}
+
+function endpointFaults({ master, facts, world, change }: Subject): PartFault[] {
+  const cluster = answered(world, "endpoints");
+  if (cluster === undefined)
+    return answered(world, "nodes") ? [unchecked(`the endpoint of ${master}`, "oc get endpoints -n default")] : [];
+  const addresses = [
+    ...identityOf(master, change).addresses,
+    ...(facts.identity.addresses ?? []),
+    ...(cluster.nodes.find(({ name }) => name === master)?.addresses ?? []),
+  ];
+  if (cluster.endpoints.addresses.some(addressMatcher({ name: master, addresses }))) return [];
+  const fix = "check `masterIP` in its master-config.yaml, then run `master-restart api` on that host";
+  return [{ problem: `${master} is not in the Endpoints of the kubernetes service`, fix }];
+}
+
+function sdnFaults({ master, world: { sdn }, change }: Subject): PartFault[] {
+  if (sdn === undefined) return [];
+  const oc = `oc -n ${sdnNamespace}`;
+  if ("unknown" in sdn) return [unchecked(`the sdn pod of ${master}`, `${oc} get pods`)];
+  const pods = sdn.pods.filter(({ node }) => node === nodeNameOf(master, change));
+  const [pod] = pods;
+  if (pod === undefined) return [{ problem: `${master} has no sdn pod`, fix: `see \`${oc} describe daemonset sdn\`` }];
+  if (pods.some(({ ready }) => ready)) return [];
+  return [{ problem: `the sdn pod of ${master} is not ready`, fix: `see \`${oc} ${sh`describe pod ${pod.name}`}\`` }];
+}
+
+/** A cordon is not a fault: some clusters keep their masters unschedulable. */
+export function cordonedMasters({ cluster }: World, change: Change): string[] {
+  const cordoned = new Set(
+    ifReachable(cluster)?.nodes.flatMap(({ name, unschedulable }) => (unschedulable ? name : [])),
+  );
+  return stayingMasters(change).filter((name) => cordoned.has(name));
+}

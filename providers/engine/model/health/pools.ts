@@ -1,0 +1,68 @@
+/** Whether a master's API is UP in every pool of every haproxy. */
+import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
+import {
+  apiLines,
+  backendOf,
+  identityAtBalancer,
+  isMaintained,
+  isRowOf,
+  isServerUp,
+  runtimeCommand,
+} from "../../../cluster/haproxy/server-state.ts";
+import { isReachable } from "../../../cluster/host/facts.ts";
+import { groupBy } from "../../../formats/collections.ts";
+import type { FileEntry } from "../../../formats/haproxy/edit.ts";
+import { unlessRefused } from "../../../formats/text/refusal.ts";
+import { stayingMasters } from "../change-hosts.ts";
+import type { Change, World } from "../world.ts";
+import type { PartFault } from "./fault.ts";
+
+/** `state` continues "master-1 …", and is followed by the load balancers to which it applies. */
+interface PoolFault {
+  readonly state: string;
+  readonly fix: string;
+}
+
+/** One fault for all load balancers that have the same. */
+export function findPoolFaults(master: string, world: World, change: Change): PartFault[] {
+  const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+    const found = isReachable(facts)
+      ? faultsOnBalancer(master, facts, change)
+      : [{ state: "could not be checked", fix: "make the load balancer reachable" }];
+    return found.map((fault) => ({ ...fault, balancer }));
+  });
+  return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((same) => ({
+    problem: `${master} ${same[0].state} on ${[...new Set(same.map(({ balancer }) => balancer))].join(", ")}`,
+    fix: same[0].fix,
+  }));
+}
+
+function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
+  if (!facts.active) return [{ state: "gets no traffic", fix: "start haproxy there" }];
+  const linesOf = (name: string): FileEntry[] | undefined =>
+    unlessRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
+  const lines = linesOf(master);
+  if (lines === undefined) return [];
+  if (lines.length > 0) return lines.flatMap((line) => faultOfLine(line, facts) ?? []);
+  // a pool may list only some masters on purpose, so only a master that is in none is missing
+  const servesOthers = stayingMasters(change).some((name) => (linesOf(name) ?? []).length > 0);
+  return servesOthers ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
+}
+
+function faultOfLine(line: FileEntry, facts: BalancerFacts): PoolFault | undefined {
+  const { stats } = facts;
+  const pool = backendOf(line.section);
+  if (stats === undefined ? !line.disabled : isServerUp(stats, line)) return undefined;
+  if (line.disabled) {
+    const fix = line.marked
+      ? "`pulumi up` enables it again"
+      : `remove \`disabled\` from its line in ${line.file}, and reload haproxy`;
+    return { state: `is disabled in ${pool}`, fix };
+  }
+  const row = stats?.find((candidate) => isRowOf(candidate, line));
+  if (row === undefined) return { state: `is not loaded in ${pool}`, fix: "reload haproxy" };
+  const fix = isMaintained([row], line)
+    ? `send \`${runtimeCommand(facts, line, "ready")}\` to the stats socket`
+    : "check that the load balancer can reach its API";
+  return { state: `is ${row.status.startsWith("UP") ? "not steadily UP" : row.status} in ${pool}`, fix };
+}

@@ -1,0 +1,176 @@
+/** Who is who: a master has one name in the configuration, and others in the cluster, in etcd and for itself. */
+import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
+import { type Unreachable, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { addressMatcher, canonicalAddress } from "../../formats/addresses.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { type ClusterHost, type ClusterHosts, hasRole, withoutEtcdRole } from "../../formats/roles.ts";
+import { mastersWithoutEtcd } from "../../formats/settings.ts";
+import { withDown, withStaying } from "./change-edits.ts";
+import {
+  type HostNames,
+  type KnownHosts,
+  allWithRole,
+  hostNamesOf,
+  leavesAs,
+  leavingHosts,
+  membersDown,
+  rejoiningMasters,
+  returningMasters,
+  stayingAs,
+  stayingHosts,
+  staysAs,
+} from "./change-hosts.ts";
+import { differingMachine, hostsOfMembers, identityOf, usualApiPort } from "./identity.ts";
+import { withNamesOfNodes } from "./nodes.ts";
+import { type Change, type World, memberDownRisk } from "./world.ts";
+
+type HostsAndCluster = Pick<World, "hosts" | "cluster">;
+
+/**
+ * Adds the other names and addresses of the change's hosts. A name that two hosts share identifies neither.
+ * @param world its Nodes may have the cluster's names or the declared ones
+ */
+export function withSeenNames(world: HostsAndCluster, change: Change): Change {
+  const { nodes, loadBalancers } = change.settings;
+  const hosts = { ...allWithRole(change, "master", "etcd"), ...hostsOfMembers(change), ...returningMasters(change) };
+  const identities = Object.entries(hosts).map(([name, address]) => ({
+    name,
+    address,
+    ...seenNamesOf(world, change, name),
+  }));
+  const owners = new Map<string, Set<string>>();
+  const claim = (name: string, alias: string): void => {
+    const key = canonicalAddress(alias);
+    owners.set(key, (owners.get(key) ?? new Set()).add(name));
+  };
+  for (const [name, entry] of Object.entries<object>({ ...nodes, ...loadBalancers }))
+    for (const each of [name, "address" in entry ? String(entry.address) : name]) claim(name, each);
+  for (const { name, address, node, others } of identities)
+    for (const alias of [name, address, node, ...others]) claim(name, alias);
+  const isOnly = (alias: string): boolean => owners.get(canonicalAddress(alias))?.size === 1;
+  const called = identities.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
+    const isKnown = addressMatcher({ name, addresses: [address, node] });
+    const more = [...new Set(others)].filter((alias) => !isKnown(alias) && isOnly(alias));
+    const isOther = node !== name && isOnly(node);
+    const port = apiPort === usualApiPort ? {} : { apiPort };
+    const isNews = isOther || more.length > 0 || apiPort !== usualApiPort;
+    return isNews ? [[name, { ...(isOther && { node }), others: more, ...port }]] : [];
+  });
+  const withRoles = withStaying(change, withEtcdRoles(world, change));
+  return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(called)));
+}
+
+/** Sets apart the members that stay, are not healthy, and are acknowledged as down. */
+function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
+  const found = Object.keys(stayingAs(change, "etcd")).filter(
+    (name) =>
+      change.settings.acknowledge.includes(memberDownRisk(name)) && ifReachable(hosts[name])?.etcd?.healthy !== true,
+  );
+  return found.length === 0 ? change : withDown(change, [...membersDown(change), ...found]);
+}
+
+/** Takes the role of etcd from masters that have no etcd while other hosts have one, or are not to have one now. */
+function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
+  const masters = stayingAs(change, "master");
+  const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
+  const hasOthers = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
+  const isApart = hasOthers || membersDown(change).length > 0 || without.length < Object.keys(masters).length;
+  const seen = mapValues(stayingHosts(change), (host, name): ClusterHost => {
+    if (!(name in masters)) return host;
+    const others = host.roles.filter((role) => role !== "etcd");
+    return { ...host, roles: isApart && without.includes(name) ? others : [...others, "etcd"] };
+  });
+  return withoutEtcdRole(seen, [
+    ...mastersWithoutEtcd(change.settings),
+    ...rejoiningMasters(change),
+    ...membersDown(change),
+  ]);
+}
+
+/** etcd runs there or is set up to; this is assumed of a host that could not be asked. */
+export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean =>
+  !isReachable(facts) ||
+  facts.files.etcdConf !== undefined ||
+  facts.pods.includes("etcd.yaml") ||
+  facts.listeners.some(({ port }) => port === 2379);
+
+/** Names that every host has, such as localhost, identify none. */
+export const isDistinctive = (name: string): boolean =>
+  /^[\x21-\x7e]+$/.test(name) && !/^(?:localhost\b.*|127\..*|::1)$/i.test(name);
+
+interface SeenNames {
+  readonly node: string;
+  readonly others: readonly string[];
+  readonly apiPort: number;
+}
+
+/** Undefined if another machine has the address of a host that is being retired, or an empty one that of a master. */
+function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
+  const facts = ifReachable(hosts[name]);
+  if (facts === undefined) return undefined;
+  const isMaster =
+    staysAs(name, change, "master") || leavesAs(name, change, "master") || name in returningMasters(change);
+  const isOther = differingMachine(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
+  return isOther || (isMaster && isEmptyMachine(facts)) ? undefined : facts;
+}
+
+function seenNamesOf(world: HostsAndCluster, change: Change, name: string): SeenNames {
+  const facts = ownFacts(world, change, name);
+  const before = hostNamesOf(change)[name];
+  const others = otherNames(world, change, name);
+  const nodes = possibleNodes(world, change, name);
+  const [node] = nodes.length === 1 ? nodes : [];
+  return {
+    node: (node && (node.called ?? node.name)) ?? before?.node ?? name,
+    others: [...others, ...(node?.addresses ?? []).filter(isDistinctive)],
+    apiPort: (facts?.files.masterConfig ? facts.apiPort : before?.apiPort) ?? usualApiPort,
+  };
+}
+
+/** What it was called before, and what it calls itself. */
+function otherNames(world: HostsAndCluster, change: Change, name: string): string[] {
+  const { hostname = "", fullName = "" } = ownFacts(world, change, name)?.identity ?? {};
+  return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isDistinctive);
+}
+
+/** The Nodes that may be a declared host's: by its name, its earlier Node name, its own names, or its address. */
+export function possibleNodes(world: HostsAndCluster, change: Change, name: string): ClusterNode[] {
+  if (!isReachable(world.cluster)) return [];
+  const { nodes } = world.cluster;
+
+  for (const known of [name, hostNamesOf(change)[name]?.node]) {
+    const node = nodes.find((candidate) => candidate.name === known);
+    if (node !== undefined) return [node];
+  }
+  const free = nodes.filter(
+    ({ name: node }) =>
+      ![stayingHosts(change), leavingHosts(change)].some((hosts) => hasRole(hosts, node, "master", "node")),
+  );
+  const { addresses } = identityOf(name, change);
+  const aliases = [...addresses, ...otherNames(world, change, name)];
+  const named = free.filter((node) => aliases.includes(node.name));
+  // a leaving host is never matched by address: another machine may have it by now
+  if (named.length > 0 || !staysAs(name, change, "master")) return named;
+  const isHost = addressMatcher({ name, addresses });
+  return free.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
+}
+
+/** The cluster's facts, with Nodes and lease holders under their declared names. */
+export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, change: KnownHosts): T {
+  if (!isReachable<ClusterFacts>(cluster) || Object.keys(hostNamesOf(change)).length === 0) return cluster;
+  const nodes = new Map<string, string>();
+  const holders = new Map<string, string>();
+  for (const [name, { node, others }] of Object.entries(hostNamesOf(change))) {
+    if (node !== undefined) nodes.set(node, name);
+    for (const alias of [node ?? name, ...others]) holders.set(alias, name);
+  }
+  return {
+    ...cluster,
+    nodes: cluster.nodes.map((node): ClusterNode => {
+      const name = nodes.get(node.name);
+      return name === undefined ? node : { ...node, name, called: node.name };
+    }),
+    controllers: mapValues(cluster.controllers, (holder) => holders.get(holder) ?? holder),
+  };
+}

@@ -1,0 +1,47 @@
+/** How a change with leaving nodes looks to the resources that act. */
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import type { NodeBinding } from "../ledger/ledger.ts";
+import { withHostNames, withLeaving } from "./change-edits.ts";
+import {
+  type HostNames,
+  type KnownHosts,
+  hasOperation,
+  leavingHosts,
+  leavingNodes,
+  retiredNodeBindings,
+} from "./change-hosts.ts";
+
+export type NodeBindings = Readonly<Record<string, NodeBinding>>;
+
+export const leavingNodeNames = (change: KnownHosts): string[] => Object.keys(leavingNodes(change));
+
+export const isLeavingNode = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingNodes(change), name);
+
+/** The change with the nodes among the hosts that leave, in the role `node` alone. */
+export const withLeavingNodes = <T extends KnownHosts>(change: T): T =>
+  hasOperation(change, "nodeRemoval")
+    ? withLeaving(change, { ...leavingHosts(change), ...leavingNodes(change) })
+    : change;
+
+/** The change as the control plane sees it. */
+export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
+  hasOperation(change, "nodeRemoval")
+    ? withLeaving(
+        change,
+        filterKeys(leavingHosts(change), (name) => !isLeavingNode(name, change)),
+      )
+    : change;
+
+/** The change with these names of hosts, and with those that the leaving nodes had. */
+export const withNamesOfNodes = <T extends KnownHosts>(change: T, called: Readonly<Record<string, HostNames>>): T =>
+  withHostNames(change, {
+    ...called,
+    ...mapValues(retiredNodeBindings(change), ({ node, others = [] }, name) =>
+      isLeavingNode(name, change)
+        ? {
+            ...(node !== undefined && node !== name && { node }),
+            others: [...new Set([...(called[name]?.others ?? []), ...others])],
+          }
+        : undefined,
+    ),
+  });

@@ -1,0 +1,41 @@
+/** Which references to a leaving host the resources of this change will remove. */
+import type { FileReplacement } from "../../cluster/host/facts.ts";
+import { linesNaming } from "../../cluster/host/patterns.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { editsOfStep } from "../pages/steps.ts";
+import type { Step } from "./step.ts";
+import type { Change, World } from "./world.ts";
+
+/** The steps of each removal plan, with the type of its resource. */
+export type RemovalSteps = readonly { type: string; steps: readonly Step[] }[];
+
+/** A plan that is refused has no steps. */
+export const planRemovals = (world: World, change: Change): RemovalSteps =>
+  change.removals.map(({ type, plan }) => ({ type, steps: unlessRefused(() => plan(world, change)) ?? [] }));
+
+/** The resource that edits a file, and the lines that no longer match the pattern after its edit. */
+export function plannedRemoval(
+  plans: RemovalSteps,
+  host: string,
+  path: string,
+  pattern: string,
+): { type: string; lines: number[] } | undefined {
+  for (const { type, steps } of plans)
+    for (const step of steps)
+      for (const edit of step.host === host ? editsOfStep(step) : [])
+        if (edit.before.path === path) return { type, lines: removedLines(edit, pattern) };
+  return undefined;
+}
+
+function removedLines({ before, after }: FileReplacement, pattern: string): number[] {
+  const old = before.text.split("\n");
+  const now = after.split("\n");
+  const kept = linesNaming(after, pattern).map((n) => now[n - 1]);
+  const changed = linesNaming(before.text, pattern).filter((n) => {
+    const still = kept.indexOf(old[n - 1]);
+    if (still >= 0) kept.splice(still, 1);
+    return still < 0;
+  });
+  // each line that was edited and still names the host counts as not removed
+  return changed.slice(kept.length);
+}

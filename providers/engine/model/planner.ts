@@ -1,0 +1,163 @@
+/** What planners share: the facts that a plan cannot do without, and edits of files on hosts. */
+import type { ClusterFacts } from "../../cluster/api/facts.ts";
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../cluster/master/facts.ts";
+import { Unanswered, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
+import {
+  type KnownHosts,
+  adoptedMasters,
+  hasOperation,
+  leavesAs,
+  leavingHostNames,
+  rejoiningMasters,
+  removedMembers,
+  retiredMasters,
+} from "./change-hosts.ts";
+import { hasMember } from "./members.ts";
+import type { Step } from "./step.ts";
+import { type Change, type Planner, type World, isAcceptedGone } from "./world.ts";
+
+/** Runs a pure editor on a host's file, and puts host and path in front of its refusal. */
+export function editOfHostFile(
+  host: string,
+  file: FileFacts,
+  edit: (text: string) => string,
+): FileReplacement | undefined {
+  const after = refusedAt(`${host}: ${file.path}`, () => edit(file.text));
+  return after === file.text ? undefined : { before: file, after };
+}
+
+export const fileEditStep = (
+  host: string,
+  edit: FileReplacement,
+  title: string,
+  takesOut: readonly string[],
+): Step => ({
+  do: "edit",
+  host,
+  edit,
+  title: `${edit.before.path}: ${title}`,
+  takesOut,
+});
+
+/** Edits one kind of list in a file, for retirements, adoptions and returns. */
+export interface ListEditor {
+  /** Adds a host unless it is there. */
+  readonly add: (text: string, name: string) => string;
+  readonly drop: (text: string, name: string) => { readonly text: string; readonly dropped: readonly unknown[] };
+}
+
+export interface ListEdit extends ListEditor {
+  /** The hosts that the list is to have from now on. */
+  readonly coming: readonly string[];
+}
+
+export interface EditedList {
+  readonly edit: FileReplacement;
+  readonly added: readonly string[];
+  /** A file may change without naming any host that leaves. */
+  readonly dropped: readonly string[];
+}
+
+/** Puts the coming hosts into a file, then takes the leaving ones out; undefined where that changes nothing. */
+export function editedList(
+  host: string,
+  file: FileFacts,
+  change: KnownHosts,
+  { coming, add, drop }: ListEdit,
+): EditedList | undefined {
+  const [added, dropped]: [string[], string[]] = [[], []];
+  const edit = editOfHostFile(host, file, (before) => {
+    let text = before;
+    for (const name of coming) {
+      const after = add(text, name);
+      if (after !== text) added.push(name);
+      text = after;
+    }
+    for (const name of leavingHostNames(change)) {
+      const after = drop(text, name);
+      if (after.dropped.length > 0) dropped.push(name);
+      text = after.text;
+    }
+    return text;
+  });
+  return edit && { edit, added, dropped };
+}
+
+/** `put master-4 into NO_PROXY, take master-1 out`. */
+export const listEditInWords = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
+  [
+    ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${list}`]),
+    ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${list}` : ""}`]),
+  ].join(", ");
+
+/** @throws Unanswered when the host could not be asked: nothing is planned on a guess */
+function answeredFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
+  if (isReachable(facts)) return facts;
+  throw new Unanswered(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, { about: name });
+}
+
+export const stayingMasterFacts = (world: World, name: string): MasterFacts => answeredFacts(name, world.hosts[name]);
+
+/** Undefined for a silent host that is acknowledged as gone, or out of the cluster: its Node, or else its member. */
+export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
+  const facts = world.hosts[name];
+  if (isReachable(facts)) return facts;
+  if (isAcceptedGone(name, world, change)) return undefined;
+  const isIn = leavesAs(name, change, "node")
+    ? answeredCluster(world).nodes.some((node) => node.name === name)
+    : hasMember(name, world, change) !== false;
+  return isIn ? answeredFacts<MasterFacts>(name, facts) : undefined;
+}
+
+export function answeredCluster({ cluster }: World): ClusterFacts {
+  if (!isReachable(cluster)) throw new Unanswered(`the cluster could not be asked: ${cluster.unreachable}`);
+  if (cluster.unknown.length > 0) throw new Unanswered(`the cluster could not be asked: ${cluster.unknown.join("; ")}`);
+  return cluster;
+}
+
+export function answeredBalancer(world: World, change: Change, balancer: string): BalancerFacts {
+  const facts = answeredFacts<BalancerFacts>(balancer, world.balancers[balancer]);
+  const settings = change.settings.loadBalancers[balancer];
+  const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
+  if (facts.config.files.length === 0)
+    throw new Unanswered(`${balancer}: ${path} could not be read (${facts.filesSeen})`, { about: balancer });
+  return facts;
+}
+
+export const usesFlannel = ({ hosts }: Pick<World, "hosts">): boolean =>
+  Object.values(hosts).some((facts) => isReachable(facts) && facts.files.flanneld !== undefined);
+
+export const nobodyLeaves = (change: Change): boolean => leavingHostNames(change).length === 0;
+
+/** No host leaves, comes back or is completed after its scale-up, and no member joins. */
+export const isAtRest = (change: Change): boolean =>
+  nobodyLeaves(change) &&
+  [...rejoiningMasters(change), ...adoptedMasters(change)].length === 0 &&
+  !hasOperation(change, "return");
+
+/** No host leaves or ever left, so no service can be waiting to read a file that we edited. */
+export const nobodyEverLeft = (change: Change): boolean =>
+  isAtRest(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
+
+/** Plans that do not ask what runs on the leaving hosts themselves. */
+export const clusterPlans = (change: Change): Planner[] =>
+  change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
+
+/** An edit that takes no leaving host out, such as one of `masterCount` alone. */
+const isForOthers = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
+
+/** Does the cluster still name the leaving hosts? They are not visited for this, and doubt counts as yes. */
+export const isLeftInCluster = (world: World, change: Change): boolean =>
+  clusterPlans(change).some((plan) => {
+    const steps = unlessRefused(() =>
+      plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
+    );
+    // a disabled server may be an administrator's doing, and a due restart means that the file is clean already
+    return (
+      steps === undefined ||
+      steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !isForOthers(step))
+    );
+  });

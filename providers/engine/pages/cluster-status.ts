@@ -1,0 +1,84 @@
+/** How masters and etcd stand now, and will after the change, in one line. */
+import { type ObservedMember, quorumState as etcdStanding } from "../../cluster/etcd/quorum.ts";
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { withRole } from "../../formats/roles.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  hasOperation,
+  isLeaving,
+  leavesAs,
+  rejoiningMasters,
+  returningHosts,
+  stayingMasters,
+} from "../model/change-hosts.ts";
+import { cordonedMasters, findMasterFaults } from "../model/health/health.ts";
+import { observedMembers, stayingEtcd } from "../model/members.ts";
+import { isLeavingNode } from "../model/nodes.ts";
+import type { Change, World } from "../model/world.ts";
+import { countedNoun, shortNames } from "./layout.ts";
+
+/** `masters 4 → 3 · etcd 4 of 4 healthy → 3 of 3, one may fail, as before`. */
+export function standingAfter(world: World, change: Change, leaving: readonly string[]): string {
+  if (!hasOperation(change, "nodeRemoval")) return controlPlaneAfter(world, change, leaving);
+  const { nodes, retired } = nodesInChange(world, change);
+  const isAsBefore =
+    [leaving, rejoiningMasters(change), adoptedMasters(change), Object.keys(returningHosts(change))].flat().length ===
+    0;
+  const masters = isAsBefore ? "masters and etcd as before" : controlPlaneAfter(world, change, leaving);
+  return `nodes ${retired > 0 ? `${nodes} → ` : ""}${nodes - retired} · ${masters}`;
+}
+
+/** How many Nodes the cluster has besides those of its masters, and how many of them this change retires. */
+export function nodesInChange(world: World, change: Change): { nodes: number; retired: number } {
+  const masters = { ...allWithRole(change, "master"), ...returningHosts(change) };
+  const nodes = (ifReachable(world.cluster)?.nodes ?? []).filter(
+    ({ name, master }) => master !== true && !Object.hasOwn(masters, name),
+  );
+  return { nodes: nodes.length, retired: nodes.filter(({ name }) => isLeavingNode(name, change)).length };
+}
+
+function controlPlaneAfter(world: World, change: Change, leaving: readonly string[]): string {
+  const joins = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
+  const back = Object.keys(returningHosts(change)).length;
+  if (leaving.length + joins.length + back === 0) return standingNow(world, change);
+  const stay = stayingMasters(change).length;
+  const etcd = etcdNow(world, change);
+  const go = leaving.filter((name) => leavesAs(name, change, "master")).length;
+  const masters = go + back === 0 ? `masters ${stay}, as before` : `masters ${stay + go} → ${stay + back}`;
+  if (etcd === undefined) return masters;
+  const after = [
+    ...etcd.filter(({ name }) => !isLeaving(name, change) && !joins.includes(name)),
+    ...joins.map(() => ({ started: true, healthy: true, learner: false })),
+  ];
+  // only healthy members count: a dead one has failed already
+  const [was, is] = [etcd, after].map((members) => Math.max(0, etcdStanding(members).tolerance));
+  const compared = was === is ? "as before" : `${mayFail(was)} before`;
+  return `${masters} · etcd ${healthyOf(etcd)} healthy → ${after.length}: ${mayFail(is)} may fail, ${compared}`;
+}
+
+const mayFail = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(n));
+
+export function standingNow(world: World, change: Change): string {
+  const etcd = etcdNow(world, change);
+  const masters = stayingMasters(change);
+  const degraded = new Set(findMasterFaults(world, change).map(({ master }) => master)).size;
+  const cordoned = cordonedMasters(world, change);
+  const unschedulable = cordoned.length === masters.length ? "all" : shortNames(cordoned, masters).join(", ");
+  const cordons = cordoned.length === 0 ? "" : ` (${unschedulable} cordoned)`;
+  const nodes = ifReachable(world.cluster)?.nodes ?? [];
+  const parts = [`${masters.length - degraded} of ${countedNoun(masters.length, "master")} ready${cordons}`];
+  if (etcd !== undefined) parts.push(`etcd ${healthyOf(etcd)} healthy`);
+  if (nodes.length > 0)
+    parts.push(`${nodes.filter((node) => node.ready).length} of ${countedNoun(nodes.length, "node")} ready`);
+  return parts.join(", ");
+}
+
+export function etcdNow(world: World, change: Change): readonly ObservedMember[] | undefined {
+  const view = stayingEtcd(world, change);
+  return view && unlessRefused(() => observedMembers(world, change, view.etcd));
+}
+
+const healthyOf = (members: readonly ObservedMember[]): string =>
+  `${members.filter(({ healthy }) => healthy).length} of ${members.length}`;

@@ -1,0 +1,153 @@
+/** A plan as a document with every detail, for programs and for whoever approves it. */
+import { z } from "zod";
+import { withRole } from "../../formats/roles.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+import { onlyLeavingAs } from "../model/change-edits.ts";
+import {
+  hasOperation,
+  leavingHosts,
+  leavingMembers,
+  rejoiningMasters,
+  returningHosts,
+  returningMasters,
+  stayingAs,
+} from "../model/change-hosts.ts";
+import { leavingNodeNames } from "../model/nodes.ts";
+import { etcdNow } from "./cluster-status.ts";
+import { type Plan, dependentsInChange, leavingNow, neverAgain, outlineOf } from "./outline.ts";
+import { planHash } from "./plan-hash.ts";
+import { diffInStep, editsOfStep } from "./steps.ts";
+
+const anyText = z.string();
+const anyTexts = z.array(anyText);
+const anySeconds = z.number().nonnegative();
+
+const fileSchema = z.object({
+  path: anyText,
+  before: anyText.describe("SHA-256 of the file as it was seen"),
+  after: anyText.describe("SHA-256 of the file as it will be"),
+  diff: anyText.describe("Unified diff; what looks secret is masked"),
+});
+const stepSchema = z.object({
+  host: anyText,
+  title: anyText,
+  commands: anyTexts.describe("What is run there, as far as it is known beforehand"),
+  notes: anyTexts,
+  files: z.array(fileSchema).describe("Files that are replaced"),
+});
+const partSchema = z.object({
+  what: anyText,
+  on: anyText,
+  seconds: anySeconds,
+  open: anyTexts.describe("What is due besides the steps: a host that was left behind and could not be asked since"),
+  steps: z.array(stepSchema),
+});
+const masterSchema = z.object({
+  name: anyText,
+  address: anyText,
+  leaves: z.boolean(),
+  etcd: z.enum(["leader", "member", "none"]),
+});
+export const planSchema = z
+  .object({
+    format: z.literal(1),
+    plan: anyText.describe("Names the plan: equal as long as every file, command and host of it is"),
+    made: anyText.describe("ISO 8601"),
+    title: anyText,
+    warnings: anyTexts.optional().describe("Signs that the change may be a mistake"),
+    standing: anyText,
+    seconds: anySeconds,
+    restoreFrom: z
+      .number()
+      .int()
+      .optional()
+      .describe("The part that removes a member of etcd, counted from 1: from there on its data never comes back"),
+    goingBack: anyText.optional().describe("How the change is undone"),
+    cluster: z.object({
+      balancers: anyTexts,
+      masters: z.array(masterSchema),
+      etcd: anyTexts.describe("Its other hosts"),
+      membersLeave: anyTexts.optional().describe("Hosts of which only the member of etcd leaves"),
+      membersJoin: anyTexts.optional().describe("Masters whose members are joined again"),
+      nodesLeave: anyTexts.optional().describe("Nodes that are retired"),
+      mastersReturn: anyTexts.optional().describe("Retired masters that come back"),
+    }),
+    parts: z.array(partSchema),
+    accepted: anyTexts.describe("Names of the risks that were acknowledged"),
+    leftToYou: anyTexts.describe("What no step does"),
+    toKnow: anyTexts,
+  })
+  .describe("A plan of openshift-masters");
+
+export type PlanDocument = z.infer<typeof planSchema>;
+export type StepDocument = z.infer<typeof stepSchema>;
+
+/** `; undone by putting the line back`, or nothing. */
+export const wayBackIn = ({ goingBack }: PlanDocument): string => (goingBack === undefined ? "" : `; ${goingBack}`);
+
+export function planDocument(plan: Plan, made: Date): PlanDocument {
+  const outline = outlineOf(plan);
+  const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
+  const safe = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
+  return {
+    format: 1,
+    plan: planHash(outline),
+    made: made.toISOString(),
+    title,
+    ...(warnings.length > 0 && { warnings: safe(warnings) }),
+    standing,
+    seconds: Math.round(seconds),
+    ...(restoreFrom === undefined ? {} : { restoreFrom }),
+    ...(goingBack !== "" && { goingBack }),
+    cluster: clusterInPlan(plan),
+    parts: parts.map(({ brief, steps, open, seconds }) => ({
+      what: escapeControls(brief.what),
+      on: escapeControls(brief.on),
+      seconds: Math.round(seconds),
+      open: safe(open),
+      steps: steps.map((step) => ({
+        host: step.host,
+        title: escapeControls(step.title),
+        commands: safe(step.commands ?? []),
+        notes: safe(step.notes ?? []),
+        files: editsOfStep(step).map((edit) => ({
+          path: edit.before.path,
+          before: edit.before.sha256,
+          after: sha256Hex(edit.after),
+          diff: diffInStep(step, edit),
+        })),
+      })),
+    })),
+    accepted: [...accepted],
+    leftToYou: safe([...neverAgain(plan).map((what) => `never ${what}`), ...(plan.degraded ?? []), ...plan.left]),
+    toKnow: safe([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
+  };
+}
+
+function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
+  const members = etcdNow(world, change) ?? [];
+  const leaving = leavingNow(onlyLeavingAs(change, "master"), before);
+  const [membersLeave, membersJoin] = [
+    leavingMembers(change),
+    [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))],
+  ];
+  const masters = {
+    ...stayingAs(change, "master"),
+    ...returningMasters(change),
+    ...Object.fromEntries(leaving.map((name) => [name, leavingHosts(change)[name]?.address ?? ""])),
+  };
+  return {
+    balancers: Object.keys(change.settings.loadBalancers),
+    masters: Object.entries(masters).map(([name, address]) => {
+      const member = members.find((candidate) => candidate.name === name);
+      const etcd = member === undefined ? "none" : member.leader ? "leader" : "member";
+      return { name, address, leaves: leaving.includes(name), etcd };
+    }),
+    etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
+    ...(membersLeave.length > 0 && { membersLeave }),
+    ...(membersJoin.length > 0 && { membersJoin }),
+    ...(hasOperation(change, "nodeRemoval") && { nodesLeave: leavingNodeNames(change) }),
+    ...(hasOperation(change, "return") && { mastersReturn: Object.keys(returningHosts(change)) }),
+  };
+}

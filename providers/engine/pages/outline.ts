@@ -1,0 +1,294 @@
+/** A plan in outline: what a person has to know before agreeing, in whatever form it is shown. */
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import { groupBy, sumOf } from "../../formats/collections.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { balancerTurns } from "../model/balancer-order.ts";
+import {
+  adoptedMasters,
+  hasOperation,
+  leavesAs,
+  leavingHosts,
+  leavingMasters,
+  leavingMembers,
+  leavingNodes,
+  recordedDependents,
+  rejoiningMasters,
+  retiringHosts,
+  returningHosts,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../model/change-hosts.ts";
+import { nodeNameOf } from "../model/identity.ts";
+import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
+import { retiredWhen } from "../model/returns.ts";
+import { scheduleOf } from "../model/schedule.ts";
+import type { Step } from "../model/step.ts";
+import { type Change, type World, isAcceptedGone } from "../model/world.ts";
+import { nodesInChange, standingAfter } from "./cluster-status.ts";
+import { countedNoun, shortNames } from "./layout.ts";
+
+/** What a resource does, for the page: a word or two, and on what. */
+export interface PartBrief {
+  readonly what: string;
+  readonly on: string;
+}
+
+export interface PlannedPart {
+  /** The resource's type; those of one type share a line. */
+  readonly type: string;
+  /** The type that runs at the same time. */
+  readonly beside?: string | undefined;
+  readonly steps: readonly Step[];
+  /** What is due besides, in words: a host that was left behind, and that nobody could ask since. */
+  readonly open?: readonly string[];
+  /** Sums up all steps of the type; without it, the first step's title is shown. */
+  readonly brief?: (steps: readonly Step[], world: World, change: Change) => PartBrief;
+}
+
+export interface Plan {
+  readonly world: World;
+  readonly change: Change;
+  /** The masters of the last `up`; undefined when the cluster is adopted. */
+  readonly before: HostAddresses | undefined;
+  readonly parts: readonly PlannedPart[];
+  /** What an administrator should know before agreeing. */
+  readonly notes: readonly string[];
+  /** Work that is left to the administrator. */
+  readonly left: readonly string[];
+  /** @see Judgement.room */
+  readonly room?: readonly string[];
+  /** What is wrong with the remaining masters, each with its fix. */
+  readonly degraded?: readonly string[];
+  /** How long a step may take. */
+  readonly secondsOf: (step: Step) => number;
+}
+
+/** What resources of one type do. */
+export interface OutlinePart {
+  readonly brief: PartBrief;
+  readonly steps: readonly Step[];
+  readonly open: readonly string[];
+  readonly seconds: number;
+}
+
+export interface Outline {
+  readonly title: string;
+  /** Signs that the change may be a mistake. They come right below the title. */
+  readonly warnings: readonly string[];
+  /** How masters and etcd stand, and how they will. */
+  readonly standing: string;
+  readonly parts: readonly OutlinePart[];
+  readonly seconds: number;
+  /** Number of the part that removes a member of etcd, from 1. */
+  readonly restoreFrom: number | undefined;
+  /** How it is undone; empty where nobody leaves or comes back. */
+  readonly goingBack: string;
+  /** Names of the risks that are acknowledged, where they may matter. */
+  readonly accepted: readonly string[];
+}
+
+export function outlineOf(plan: Plan): Outline {
+  const { world, change, before } = plan;
+  const parts = outlineParts(plan);
+  const leaving = leavingNow(change, before);
+  const last = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
+  return {
+    title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
+    warnings: parts.length === 0 ? [] : nodeWarnings(plan),
+    standing: standingAfter(world, change, leaving),
+    parts,
+    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsSideBySide(plan),
+    restoreFrom: last < 0 ? undefined : last + 1,
+    goingBack: howToGoBack(plan, leaving),
+    accepted:
+      leaving.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
+        ? []
+        : change.settings.acknowledge,
+  };
+}
+
+/** A lost indentation in the YAML deletes many lines at once. A small cluster is no exception: it has less to spare. */
+function nodeWarnings({ world, change }: Plan): string[] {
+  const { nodes, retired } = nodesInChange(world, change);
+  if (retired * 2 <= nodes) return [];
+  const share =
+    nodes === 1 ? "the only Node that is not a master" : `${retired} of the ${nodes} Nodes that are not masters`;
+  return [`This change retires ${share}. If that is not intended, check the indentation in openshift-masters:nodes.`];
+}
+
+function howToGoBack({ world, change }: Plan, leaving: readonly string[]): string {
+  const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
+  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "given up by deleting its line";
+  if (hasOperation(change, "return"))
+    return `undone by deleting ${lines(Object.keys(returningHosts(change)).length)} again`;
+  if (hasOperation(change, "nodeRemoval")) return "a deleted Node comes back only by a scale-up";
+  if (leaving.length === 0) return "";
+  const masters = leaving.filter((name) => leavesAs(name, change, "master"));
+  if (masters.some((name) => isAcceptedGone(name, world, change))) return "going back takes that machine, or a new one";
+  if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
+  const isByKey = leaving.every((name) => staysAs(name, change, "master"));
+  return isByKey ? "undone by taking `etcd: false` out again" : "going back takes a new member";
+}
+
+/** The hosts that leave by this change, without those that left earlier. */
+export const leavingNow = (change: Change, before: HostAddresses | undefined): string[] => [
+  ...leavingMasters(change).filter((name) => before === undefined || name in before),
+  ...leavingMembers(change),
+];
+
+/** The masters that this change adds to a stack that has some. */
+export const adoptedNow = (change: Change, before: HostAddresses | undefined): string[] =>
+  stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
+
+/** What depends on the hosts that are retired. A check that failed for several hosts is listed once. */
+export const dependentsInChange = (change: Change): string[] => [
+  ...new Set(Object.values(recordedDependents(change)).flatMap((lines) => lines.map((line) => escapeControls(line)))),
+];
+
+/** A warning for each master that is gone: on its disk it is still a master. */
+export const neverAgain = ({ world, change }: Pick<Plan, "world" | "change">): string[] =>
+  leavingMasters(change)
+    .filter((name) => isAcceptedGone(name, world, change))
+    .map(
+      (name) =>
+        `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
+    );
+
+/** The earlier retirements whose leftovers this plan removes. Those on the same hosts share a sentence. */
+export function leftUndone({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
+  const steps = parts.flatMap((part) => part.steps);
+  const now = leavingNow(change, before);
+  const earlier = new Set(
+    steps
+      .flatMap(({ takesOut = [] }) => takesOut)
+      .filter((name) => !now.includes(name) && !isLeavingNode(name, change)),
+  );
+  const hostsNaming = (name: string): string =>
+    hostsInBrief(
+      steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
+      change,
+    );
+  return [...groupBy(earlier, hostsNaming)].map(
+    ([hosts, names]) =>
+      `${firstOfList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
+  );
+}
+
+function headline({ change, before }: Plan, leaving: readonly string[]): string {
+  const named = (name: string): string =>
+    `${name} (${(leavingHosts(change)[name] ?? stayingHosts(change)[name])?.address ?? ""})`;
+  const retiring = leaving.filter((name) => retiringHosts(change).includes(name));
+  const asWhat = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
+  const out = leaving.filter((name) => !retiring.includes(name));
+  const adopted = adoptedNow(change, before);
+  const all = [
+    ...(adopted.length === 0 ? [] : [`Adopt ${adopted.join(", ")}`]),
+    ...(retiring.length === 0 ? [] : [`Retire ${retiring.map((name) => named(name) + asWhat(name)).join(", ")}`]),
+    ...nodesHeadline(change),
+    ...out.map((name) => `Take ${named(name)} out of etcd: it stays a master`),
+    ...rejoiningMasters(change).map((name) => `Join ${named(name)} to etcd again`),
+    ...Object.entries(returningHosts(change)).map(
+      ([name, { address, left, wasOut, anew }]) =>
+        `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${retiredWhen(left)}`}`,
+    ),
+  ];
+  if (all.length > 0) return all.join(". ");
+  const stays = stayingMasters(change);
+  if (before === undefined) return `Adopt ${countedNoun(stays.length, "master")}: nothing is changed but the backups`;
+  return "Mend what is not as it was left";
+}
+
+/** A headline lists at most so many nodes, in so many characters. */
+const mostNodesListed = 40;
+const longestNodeList = 450;
+
+/** Nodes with another name than their lines come first, since a stale line may refer to a Node that nobody meant. */
+function nodesHeadline(change: Change): string[] {
+  const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
+  const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
+  const nodeOf = (name: string): string => `Node ${escapeControls(nodeNameOf(name, change))}`;
+  const [only] = names;
+  if (only === undefined) return [];
+  if (names.length === 1) {
+    const address = leavingNodes(change)[only]?.address ?? "";
+    return [`Retire the node ${only} (${address})${isRenamed(only) ? `, which is the ${nodeOf(only)}` : ""}`];
+  }
+  const short = hostsInBrief(names, change).split(", ");
+  const items = names.map((name, at) => `${short[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
+  let most = mostNodesListed;
+  while (most > 1 && firstOfList(items, most).length > longestNodeList) most -= 1;
+  return [`Retire ${names.length} nodes: ${firstOfList(items, most)}`];
+}
+
+function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {
+  const isDue = ({ steps, open = [] }: PlannedPart): boolean => steps.length + open.length > 0;
+  const types = [...new Set(parts.filter(isDue).map(({ type }) => type))];
+  const lines = types.flatMap((type) => linesOfParts(parts.filter((part) => part.type === type)));
+  return lines.map((some): OutlinePart => {
+    const [steps, open] = [some.flatMap((part) => part.steps), some.flatMap((part) => part.open ?? [])];
+    const [first = ""] = [...steps.map(({ title }) => title), ...open];
+    const brief = (steps.length > 0 ? some[0]?.brief?.(steps, world, change) : undefined) ?? {
+      what: "go on",
+      on: first,
+    };
+    const seconds = secondsForParts(some, { change, secondsOf });
+    return { brief, steps, open, seconds };
+  });
+}
+
+/** The parts of one type share a line, unless their steps name several. */
+function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[] {
+  const [part] = parts;
+  if (part?.steps[0]?.line === undefined) return [parts];
+  return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
+}
+
+/** Of one type, which has several parts only for load balancers: those go in turns. */
+function secondsForParts(
+  parts: readonly PlannedPart[],
+  { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
+): number {
+  const seconds = new Map(parts.map(({ steps }) => [steps[0]?.host, secondsForSteps(steps, change, secondsOf)]));
+  if (parts.length < 2) return sumOf([...seconds.values()], (some) => some);
+  const turns = balancerTurns(Object.keys(change.settings.loadBalancers), change.settings);
+  return sumOf(turns, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
+}
+
+/** The time that resources share, since they run beside each other. */
+function secondsSideBySide(plan: Plan): number {
+  const secondsOfType = (wanted: string): number =>
+    secondsForParts(
+      plan.parts.filter(({ type }) => type === wanted),
+      plan,
+    );
+  const pairs = new Map(
+    plan.parts.flatMap(({ type, beside }) => (beside === undefined ? [] : [[type, beside] as const])),
+  );
+  return sumOf([...pairs], (types) => Math.min(...types.map(secondsOfType)));
+}
+
+/** What runs beside each other takes as long as the longest. */
+const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (step: Step) => number): number =>
+  sumOf(scheduleOf(steps, change.settings.flannel.atOnce), ({ chains, atOnce }) => {
+    const longest = Math.max(0, ...chains.map((chain) => sumOf(chain, secondsOf)));
+    return Math.max(longest, sumOf(chains.flat(), secondsOf) / atOnce);
+  });
+
+/** `master-0, master-1`: short names, if those are unique among the hosts of the change. */
+export const hostsInBrief = (names: readonly string[], change: Change): string =>
+  shortNames(
+    [...new Set(names)],
+    Object.keys({
+      ...stayingHosts(change),
+      ...leavingHosts(change),
+      ...returningHosts(change),
+      ...leavingNodes(change),
+      ...change.settings.loadBalancers,
+    }),
+  ).join(", ");
+
+export function stepHostsInBrief(steps: readonly Step[], change: Change): string {
+  const hosts = steps.map(({ host }) => host);
+  return hostsInBrief(hosts, change);
+}

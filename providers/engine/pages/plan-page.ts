@@ -1,0 +1,70 @@
+/** The whole change on one screen: what a preview shows last, right above the engine's question. */
+import { formatDuration } from "../../formats/text/duration.ts";
+import { hasOperation } from "../model/change-hosts.ts";
+import { degradedLines } from "./end-page.ts";
+import { firstItems, firstLines, labelledItems, pageColumns, wrapText } from "./layout.ts";
+import { type Plan, dependentsInChange, neverAgain, outlineOf } from "./outline.ts";
+
+const numberWidth = 4;
+const whatWidth = 14;
+const timeWidth = 8;
+
+const hanging = (text: string): string[] =>
+  wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
+
+/** At most 40 lines of 80 columns. @param footer the page's last line */
+export function planPage(plan: Plan, footer?: string): string {
+  const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
+  const { notes, left, degraded = [] } = plan;
+  if (parts.length === 0)
+    return [
+      `${title}: ${standing}.`,
+      ...degradedLines(degraded),
+      ...labelledItems("left to you", left.slice(0, 4), 4),
+      ...labelledItems("to know", notes.slice(0, 4), 4),
+    ].join("\n");
+  const tableOf = (rows: number): string[] =>
+    parts.flatMap(({ brief, seconds }, at) => {
+      const width = pageColumns - numberWidth - whatWidth - timeWidth;
+      const on = firstLines(wrapText(brief.on, width), rows, width);
+      return on.map((text, row) =>
+        row === 0
+          ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
+          : `${" ".repeat(numberWidth + whatWidth)}${text}`,
+      );
+    });
+  const below = (most: number): string[] => [
+    ...labelledItems("accepted", accepted.length === 0 ? [] : [accepted.join(", ")], most),
+    ...labelledItems("left to you", left, most),
+    ...labelledItems("to know", notes, most),
+  ];
+  const vital = [
+    ...labelledItems("never", neverAgain(plan)),
+    ...degradedLines(degraded),
+    ...labelledItems("dependents", firstItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
+    ...labelledItems("room", plan.room ?? [], 4),
+  ];
+  const head = [
+    ...hanging(title),
+    ...warnings.flatMap((warning) => ["", ...hanging(`Warning: ${warning}`)]),
+    "",
+    ...(hasOperation(plan.change, "nodeRemoval") ? wrapText(standing, pageColumns - 4) : [standing]).map(
+      (line) => `    ${line}`,
+    ),
+    `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
+    "",
+  ];
+  const roomBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - vital.length;
+  const table = roomBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
+  const room = roomBelow(table);
+  // as much of each as there is room for
+  const all = [Infinity, 4, 3, 2].map(below).find((lines) => lines.length <= room) ?? below(1);
+  const rest = all.length > room ? [...all.slice(0, Math.max(0, room - 1)), "                  …"] : all;
+  const shown = [...vital, ...rest];
+  return [
+    ...head,
+    ...table,
+    ...(shown.length === 0 ? [] : ["", ...shown]),
+    ...(footer === undefined ? [] : ["", `    ${footer}`]),
+  ].join("\n");
+}

@@ -1,0 +1,185 @@
+/** The final report of a retired host, as it is kept and as it is printed. */
+import { isLeftToPeople } from "../../checks/leftovers/findings.ts";
+import { findingsInWords } from "../../checks/leftovers/format.ts";
+import { shredCommands, uncheckedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
+import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
+import {
+  type Credential,
+  type CredentialHandling,
+  type RetiredAs,
+  type Rotation,
+  credentialsOf,
+  rotationAdvice,
+} from "../../cluster/credentials/table.ts";
+import { type Unreachable, isReachable } from "../../cluster/host/facts.ts";
+import type { Finding } from "../../cluster/leftovers/finding.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+
+/** A credential on a retired host, as it is kept in the state: no key, no text of a file. */
+export interface KeptCredential {
+  readonly path: string;
+  readonly what: string;
+  readonly subject?: string;
+  /** ISO 8601; without one it has no end that is known. */
+  readonly notAfter?: string;
+  /** Files in a folder. */
+  readonly files?: number;
+  /** Which rotation makes a copy of it worthless: a heading of docs/rotate.md. */
+  readonly rotation: Rotation;
+  /** Absent in the records of earlier releases. */
+  readonly handling?: CredentialHandling;
+  /** Why a person must decide; only for `review`. */
+  readonly reason?: string;
+}
+
+export interface RetirementRecord {
+  /** ISO 8601. */
+  readonly at: string;
+  readonly reachable: boolean;
+  /** Why the host was not looked at, or what of it could not be told. */
+  readonly seen?: string;
+  /** Places that still name it, each with what to do. */
+  readonly stillNamed: readonly string[];
+  /** Leftovers that a resource should have removed. */
+  readonly notMended: readonly string[];
+  /** Where nobody could look. */
+  readonly notSwept: readonly string[];
+  /** Found there; of a host that cannot be reached, what must be assumed to be there. */
+  readonly credentials: readonly KeptCredential[];
+  /** Commands for that host, in this order. */
+  readonly destroy: readonly string[];
+  /** This run has destroyed what it may, and these are left. */
+  readonly destroyed?: true;
+  /** Absent: as a master. */
+  readonly as?: RetiredAs;
+  /** What depended on the host when it was retired; absent if nothing did. */
+  readonly dependents?: readonly string[];
+}
+
+export interface RetiredHost {
+  readonly name: string;
+  /** ISO 8601. */
+  readonly at: string;
+  readonly findings: readonly Finding[];
+  readonly notSwept: readonly string[];
+  readonly seen: CredentialFacts | Unreachable;
+  readonly backupDirectory: string;
+  /** The step before has destroyed what it may. */
+  readonly destroyed?: boolean;
+  readonly as?: RetiredAs | undefined;
+  readonly dependents?: readonly string[] | undefined;
+}
+
+export function retirementRecord(host: RetiredHost): RetirementRecord {
+  const { name, at, findings, notSwept, seen, backupDirectory, destroyed, as } = host;
+  const mended = (outcome: Finding["outcome"]) =>
+    isLeftToPeople(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
+  const split = (left: boolean) =>
+    findingsInWords(
+      findings.filter(({ outcome }) => isLeftToPeople(outcome) === left),
+      mended,
+    );
+  const table = credentialsOf(name, backupDirectory, as);
+  const common = {
+    at,
+    stillNamed: split(true),
+    notMended: split(false),
+    notSwept: notSwept.map((place) => escapeControls(place)),
+    ...(destroyed === true && { destroyed }),
+    ...(as && { as }),
+    ...(host.dependents && { dependents: host.dependents.map((line) => escapeControls(line)) }),
+  };
+  if (!isReachable(seen)) {
+    return {
+      ...common,
+      reachable: false,
+      seen: escapeControls(seen.unreachable),
+      credentials: table.flatMap(assumedCredentials),
+      destroy: uncheckedShredCommands(table),
+    };
+  }
+  const flaws = [
+    ...(seen.whole ? [] : ["its answer or the search was cut short, so there may be more"]),
+    ...(seen.openssl ? [] : ["it has no openssl: until when the certificates are valid is not known"]),
+  ];
+  return {
+    ...common,
+    reachable: true,
+    ...(flaws.length === 0 ? {} : { seen: flaws.join("; ") }),
+    credentials: seen.found.map(({ of, path, files, subject, notAfter, handling, reason }) => ({
+      path,
+      what: of.what,
+      rotation: of.rotation,
+      handling,
+      ...(reason === undefined ? {} : { reason }),
+      ...(subject === undefined ? {} : { subject }),
+      ...(notAfter === undefined ? {} : { notAfter }),
+      ...(files === undefined ? {} : { files }),
+    })),
+    destroy: [...shredCommands(seen.found), ...wipeCommands(seen.found)],
+  };
+}
+
+function assumedCredentials(credential: Credential): KeptCredential[] {
+  const { what, rotation, files = [], folders = [], content, lastUndo } = credential;
+  const reason = credential.review ?? (content && "its content could not be checked");
+  const handling = reason === undefined ? (lastUndo ? "wipe" : "destroy") : "review";
+  return [...files, ...folders].map((path) => ({ path, what, rotation, handling, ...(reason && { reason }) }));
+}
+
+/** As it is printed at the end of the run; one line each. */
+export function renderReport(name: string, record: RetirementRecord): string[] {
+  const { credentials: kept } = record;
+  const loud = record.notMended.map((place) => `STILL THERE: ${place}`);
+  const still = [...loud, ...record.stillNamed];
+  const lines = [
+    `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${still.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
+    ...indented(still),
+    ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
+    ...(record.dependents ? ["Before you turn it off or wipe it:", ...indented(record.dependents)] : []),
+  ];
+  if (record.as === "staying master") return lines;
+  if (record.reachable) lines.push(`${headOf(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
+  else
+    lines.push(
+      `It could not be looked at (${record.seen ?? "no answer"}): assume that whoever has its disks has all of these:`,
+    );
+  if (kept.length === 0) return [...lines, "  none of those that are known"];
+  lines.push(...grouped(kept));
+  if (record.destroy.length > 0)
+    lines.push(
+      `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
+      ...indented(record.destroy.map((command) => `$ ${command}`)),
+    );
+  return [
+    ...lines,
+    record.reachable
+      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):"
+      : "To make them worthless (docs/rotate.md):",
+    ...indented(
+      [...new Set(kept.map(({ rotation }) => rotation))].map((rotation) => `${rotation}: ${rotationAdvice[rotation]}`),
+    ),
+  ];
+}
+
+const headOf = ({ destroyed }: RetirementRecord): string =>
+  destroyed === true
+    ? "The credentials on it were destroyed; left are backups and etcd's data, files to review, and what no archive of it holds"
+    : "Retiring ended none of the credentials on it; these are there now";
+
+const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+
+/** One line for each kind, with the latest end of its certificates. */
+function grouped(kept: readonly KeptCredential[]): string[] {
+  const kindOf = ({ what, reason }: KeptCredential): string =>
+    reason === undefined ? what : `${what} (review: ${reason})`;
+  return [...groupBy(kept, kindOf)].map(([what, some]) => {
+    const ends = some.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
+    const subjects = [...new Set(some.flatMap(({ subject }) => subject ?? []))];
+    const paths = some.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
+    const until = ends.length === 0 ? "" : `, valid until ${ends.at(-1)?.slice(0, 10) ?? ""}`;
+    const who = subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
+    return `  ${what}${until}${who}: ${firstOfList(paths, 12)}`;
+  });
+}

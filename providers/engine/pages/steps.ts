@@ -1,0 +1,83 @@
+/** Steps as people read them: a numbered list with commands, and unified diffs with what looks secret masked. */
+import { createTwoFilesPatch } from "diff";
+import type { FileReplacement } from "../../cluster/host/facts.ts";
+import { inventoryDiffOf } from "../../formats/inventory/masked-diff.ts";
+import { maskLine } from "../../formats/text/mask.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import type { Step } from "../model/step.ts";
+
+/** Masks a diff's lines. A key is masked whole, even where a hunk shows only its BEGIN or its END. */
+function maskLines(lines: readonly string[]): string[] {
+  const shown: string[] = [];
+  const hide = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
+  let inside = false;
+  for (const [at, line] of lines.entries()) {
+    const isHeader = line.startsWith("@@");
+    inside = !isHeader && (inside || line.includes("-----BEGIN"));
+    shown.push(isHeader ? line : maskLine(cutLine(line, 2000)));
+    if (inside) hide(at);
+    if (!line.includes("-----END")) continue;
+    inside = false;
+    for (let above = at; above === at || !/^@@|-----END/.test(lines[above] ?? "@@"); above -= 1) {
+      hide(above);
+      if (lines[above]?.includes("-----BEGIN") === true) break;
+    }
+  }
+  return shown;
+}
+
+/** The unified diff of an edit with two lines of context, masked, safe for a terminal. */
+export function diffOf(edit: FileReplacement): string {
+  const { path, text } = edit.before;
+  const patch = createTwoFilesPatch(path, path, text, edit.after, "", "", { context: 2 });
+  const [from = "", to = "", ...rest] = patch
+    .split("\n")
+    .filter((line) => line !== "" && !/^(Index: |===|\\ No newline)/.test(line));
+  return [from.trimEnd(), to.trimEnd(), ...maskLines(rest).map((line) => cutLine(line, 500))]
+    .map((line) => escapeControls(line))
+    .join("\n");
+}
+const cutLine = (line: string, most: number): string => (line.length > most ? `${line.slice(0, most)}…` : line);
+
+export const editsOfStep = (step: Step): readonly FileReplacement[] =>
+  "edit" in step ? [step.edit] : "edits" in step ? step.edits : [];
+
+/** What identifies a step from one run to the next. */
+export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
+
+export const diffInStep = (step: Step, edit: FileReplacement): string =>
+  (step.do === "edit-inventory" ? inventoryDiffOf : diffOf)(edit);
+
+/** The plan of a resource, ready to be printed. */
+export function renderSteps(steps: readonly Step[]): string {
+  return steps
+    .map((step, n) => {
+      const details = [
+        ...(step.commands ?? []).map((command) => `$ ${escapeControls(command)}`),
+        ...(step.notes ?? []).map((note) => `(${escapeControls(note)})`),
+        ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
+      ];
+      return [`  ${n + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");
+    })
+    .join("\n");
+}
+
+/** What `pulumi refresh` says of a due step: what differs on the host, and that the next `up` mends it. */
+export function driftOfStep(step: Step): string {
+  const differs = differenceOnHost(step);
+  return differs === undefined
+    ? `something is not done yet; \`pulumi up\` will do it: ${stepLabel(step)}`
+    : `${differs}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
+}
+
+/** Undefined for steps of a retirement that did not end. */
+function differenceOnHost(step: Step): string | undefined {
+  const { host } = step;
+  if (step.do === "balance")
+    return step.edits.length > 0 ? `${host} has lost server lines` : `${host} runs without the last edit of its files`;
+  if (step.do === "put-back") return `${host} still has a master out of its pools`;
+  if (step.do === "restart-master") return `the API of ${host} started before its configuration was last written`;
+  if (step.do === "restart-flannel") return `flanneld on ${host} started before its file was last written`;
+  if (step.do === "edit-inventory") return `the inventory on ${host} lacks what is declared`;
+  return undefined;
+}

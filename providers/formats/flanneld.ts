@@ -1,0 +1,56 @@
+/**
+ * `/etc/sysconfig/flanneld`: takes a host's etcd endpoint out of FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD, or puts it
+ * in. The file is on every host of the cluster where flannel runs; openshift-ansible writes the first key, older
+ * releases read the second.
+ */
+import { type HostIdentity, isAddressOf } from "./addresses.ts";
+import { hostAndPort } from "./etcd/conf.ts";
+import { appendItem, dropItems, effectiveAssignment, itemsOf } from "./shell-assignments.ts";
+import { Refusal } from "./text/refusal.ts";
+
+const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
+
+/** An etcd client URL and the key that names it. */
+export interface FlannelEndpoint {
+  readonly key: string;
+  readonly url: string;
+}
+
+/**
+ * Takes the URLs whose host is exactly the host's name or one of its addresses out of both keys.
+ * @throws Refusal when a key would be left empty, or when its line cannot be edited safely.
+ */
+export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
+  return KEYS.reduce<{ text: string; dropped: FlannelEndpoint[] }>(
+    (before, key) => {
+      const after = dropFromKey(before.text, key, host);
+      return { text: after.text, dropped: [...before.dropped, ...after.dropped.map((url) => ({ key, url }))] };
+    },
+    { text: conf, dropped: [] },
+  );
+}
+
+/** Adds to each key the URL that `urlBeside` gives for those it has. @throws Refusal as `dropEndpoint` does */
+export const addEndpoint = (conf: string, urlBeside: (urls: readonly string[]) => string | undefined): string =>
+  KEYS.reduce((text, key) => {
+    const assignment = effectiveAssignment(text, key);
+    const url = assignment && urlBeside(itemsOf(assignment.value));
+    return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
+  }, conf);
+
+/** The URLs of both keys. @throws Refusal as `dropEndpoint` does */
+export const endpointsIn = (conf: string): string[] => [
+  ...new Set(KEYS.flatMap((key) => itemsOf(effectiveAssignment(conf, key)?.value ?? ""))),
+];
+
+function dropFromKey(conf: string, key: string, host: HostIdentity): { text: string; dropped: readonly string[] } {
+  const assignment = effectiveAssignment(conf, key);
+  if (assignment === undefined) return { text: conf, dropped: [] };
+  const { text, dropped, left } = dropItems(conf, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
+  if (dropped.length > 0 && left.length === 0) {
+    throw new Refusal("last-endpoint", `refusing to leave ${key} empty: ${host.name} is the only endpoint it names`).at(
+      `line ${assignment.line}`,
+    );
+  }
+  return { text, dropped };
+}

@@ -1,0 +1,124 @@
+/** Where clients reach the servers: which `bind` leads to which section. */
+import { type HostIdentity, bracketed, canonicalAddress } from "../addresses.ts";
+import { groupBy } from "../collections.ts";
+import { escapeControls } from "../text/quote.ts";
+import type { HaproxyConfig } from "./config.ts";
+import type { ConfigLine, ConfigSection } from "./lines.ts";
+import { addressPart, portPart, serversOfHost } from "./servers.ts";
+
+/** One address that haproxy listens on. */
+export interface Bind {
+  /** Path. */
+  readonly file: string;
+  readonly section: string;
+  /** 1-based, within the file. */
+  readonly line: number;
+  /** As written, without brackets: an IP address, a name, `*`, `::`, or empty for any. */
+  readonly address: string;
+  /** The port, or the first of a range; undefined unless it is written as a number. */
+  readonly port: number | undefined;
+}
+
+/**
+ * The TCP addresses of the frontends and listens that lead to a section in which one of the hosts has a server: by
+ * `default_backend` (their own or that of `defaults`), by `use_backend` with a literal name, or because the listen is
+ * that section. One for each of several comma-separated addresses, in file order; sockets are left out.
+ * @throws Refusal as `dropHostServers`, when it cannot be told which lines are a host's.
+ */
+export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
+  linesLeadingTo(config, hosts).flatMap(bindsOf);
+
+/** Every TCP address that haproxy listens on. */
+export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(bindsOf);
+
+export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
+
+/** Whether a request to `host:port` arrives at this bind, as far as that can be told without DNS. */
+export const isBoundAt = (bind: Bind, api: string): boolean =>
+  bind.port === portPart(api) &&
+  (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(api)));
+
+/** `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9` */
+export const bindInWords = ({ address, port, file, line }: Bind): string =>
+  `${escapeControls(bracketed(address))}:${port ?? ""} in ${file} line ${line}`;
+
+/** Names by which those frontends tell TLS connections apart, as clients send them; in file order. */
+export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
+  const lines = linesLeadingTo(config, hosts);
+  const reached = new Set(lines.filter((line) => bindsOf(line).length > 0).map(({ section }) => section));
+  const names = lines.flatMap(({ section, words }) => {
+    const at = words.findIndex((word) => /^(?:req[._]|ssl_fc_)(?:ssl_)?sni$/.test(word));
+    if (at < 0 || !reached.has(section)) return [];
+    return words.slice(at + 1).filter((word) => /^[a-z\d](?:[a-z\d-]*\.)+[a-z\d-]+$/i.test(word));
+  });
+  return [...new Set(names)];
+}
+
+/** Lines of the frontends and listens by which clients reach those hosts. */
+function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
+  const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
+  const names = new Set([...wanted].map(({ name }) => name));
+  const leading = new Set(
+    [...targetsBySection(lines)]
+      .filter(([section, targets]) => wanted.has(section) || targets.some((name) => names.has(name)))
+      .map(([section]) => section),
+  );
+  return lines.filter(({ section }) => leading.has(section));
+}
+
+/** The ports at which clients reach a section; none where that is not written as numbers and literal names. */
+export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSection) => number[] {
+  let ports: Map<ConfigSection | string, Set<number | undefined>> | undefined;
+  return (section) => {
+    ports ??= portsBySection(lines);
+    const all = [...(ports.get(section) ?? []), ...(ports.get(section.name) ?? [])];
+    return all.includes(undefined) ? [] : all.flatMap((port) => port ?? []);
+  };
+}
+
+/** By the section itself for a listen, by its name for all that others lead to. */
+function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | string, Set<number | undefined>> {
+  const bound = groupBy(
+    lines.filter((line) => bindsOf(line).length > 0),
+    ({ section }) => section,
+  );
+  const ports = new Map<ConfigSection | string, Set<number | undefined>>();
+  for (const [section, targets] of targetsBySection(lines)) {
+    const boundPorts = new Set((bound.get(section) ?? []).flatMap((line) => bindsOf(line).map(({ port }) => port)));
+    for (const to of new Set([section, ...targets])) ports.set(to, new Set([...(ports.get(to) ?? []), ...boundPorts]));
+  }
+  return ports;
+}
+
+/** Each frontend and listen, with the names of the sections to which it sends its clients. */
+function targetsBySection(lines: readonly ConfigLine[]): Map<ConfigSection, string[]> {
+  const used = new Map<ConfigSection, string[]>();
+  const fallback = new Map<ConfigSection, string>();
+  for (const { section, keyword, words } of lines) {
+    if (/^(?:frontend|listen)$/.test(section.kind) && !used.has(section)) used.set(section, []);
+    if (keyword === "use_backend") used.get(section)?.push(words[1] ?? "");
+    if (keyword === "default_backend") fallback.set(section, words[1] ?? "");
+  }
+  const byDefault = (section: ConfigSection | undefined): string =>
+    section ? (fallback.get(section) ?? byDefault(section.defaults)) : "";
+  return new Map([...used].map(([section, names]) => [section, [...names, byDefault(section)]]));
+}
+
+/** haproxy 1.5 takes the addresses on the section's own line too: `listen api *:8443`. */
+function bindsOf({ file, number, section, keyword, words }: ConfigLine): Bind[] {
+  const [, first = "", second = ""] = words;
+  const written = keyword === "bind" ? first : keyword === section.kind && second.includes(":") ? second : "";
+  return written
+    .split(",")
+    .filter(isTcp)
+    .map((address) => ({
+      file: file.path,
+      section: section.title,
+      line: number,
+      address: addressPart(address),
+      port: portPart(address),
+    }));
+}
+
+const isTcp = (written: string): boolean =>
+  written !== "" && !written.includes("/") && !/^(?!(?:stream\+)?(?:ipv[46]|(?:mp)?tcp[46]?)@)[^[]*@/.test(written);

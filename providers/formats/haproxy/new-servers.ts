@@ -1,0 +1,116 @@
+/** Server lines for a master that no pool has yet, written like those of the other masters. */
+import { apiLines } from "../../cluster/haproxy/server-state.ts";
+import { hostApiPort } from "../../engine/model/identity.ts";
+import { type HostIdentity, bracketed, canonicalAddress, isIpLiteral } from "../addresses.ts";
+import { groupBy } from "../collections.ts";
+import { joinLines } from "../text/lines.ts";
+import { Refusal } from "../text/refusal.ts";
+import type { HaproxyConfig } from "./config.ts";
+import { withoutOurMark } from "./edit.ts";
+import { withLineEnds } from "./former-positions.ts";
+import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
+import { haproxyWordValues, haproxyWords } from "./tokens.ts";
+
+/** Options whose value is that server's alone, or that keep it from serving. */
+const ownOption = /^(?:id|cookie|addr|agent-addr|track|redir|verifyhost|disabled)$/;
+
+/**
+ * Adds the host to each pool of the API that has all of the `others`, behind the last of their lines.
+ * @param host its first address is the declared one, and so is that of the others
+ * @throws Refusal where its line would be a guess
+ */
+export function addHostServers(
+  config: HaproxyConfig,
+  host: HostIdentity,
+  others: readonly HostIdentity[],
+): HaproxyConfig {
+  const sections = bySection(config.servers);
+  const models = others.flatMap((other) => apiServersOf(config, other).map((server) => ({ server, of: other })));
+  const added = new Map(
+    [...groupBy(models, ({ server }) => sectionKey(server.section))]
+      .filter(([, some]) => new Set(some.map(({ of }) => of)).size === others.length)
+      .map(([key, some]) => {
+        const last = some.reduce((a, b) => (b.server.line.number > a.server.line.number ? b : a));
+        refuseGuess(some, last, host);
+        return [last.server.line, lineLike(last, host, sections.get(key) ?? [])];
+      }),
+  );
+  if (added.size === 0)
+    throw new Refusal(
+      "server-line-missing",
+      `no pool of the API has all other masters, so none is known for ${host.name}: ${byHand}`,
+    );
+  return config.withTexts((file) => {
+    const lines = config.lines.filter((line) => line.file === file);
+    if (!lines.some((line) => added.has(line))) return file.text;
+    const after = lines.flatMap((line) => {
+      const body = added.get(line);
+      return body === undefined ? [line] : [line, { body, eol: line.eol }];
+    });
+    return joinLines(withLineEnds(after));
+  });
+}
+
+const byHand = "add its server line by hand, and reload haproxy";
+
+/** Another master's line. */
+interface ModelLine {
+  readonly server: ServerLine;
+  readonly of: HostIdentity;
+}
+
+function apiServersOf(config: HaproxyConfig, host: HostIdentity): ServerLine[] {
+  const entries = apiLines(config, host);
+  return serversOfHost(config.servers, host).filter(({ line }) =>
+    entries.some((entry) => entry.file === line.file.path && entry.line === line.number),
+  );
+}
+
+const optionsIn = ({ line }: ServerLine): string[] => haproxyWordValues(withoutOurMark(line.body)).slice(3);
+
+function refuseGuess(all: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
+  const refusal = (why: string): Refusal =>
+    lineRefusal("server-line-missing", server.line, `${why}, so it is no model for ${host.name}: ${byHand}`);
+  const options = optionsIn(server);
+  const other = all.find((model) => optionsIn(model.server).join("\n") !== options.join("\n"));
+  if (other !== undefined) throw refusal(`has other options than line ${other.server.line.number}`);
+  if (options.some((word) => ownOption.test(word) || [of.name, ...of.addresses].some((name) => word.includes(name))))
+    throw refusal("has an option that is that server's alone");
+  if (server.line.conditional) throw refusal("stands between .if and .endif");
+  if (hostApiPort(host) !== hostApiPort(of)) throw refusal(`is for an API on another port than ${hostApiPort(host)}`);
+  if (isIpLiteral(server.machine) && canonicalAddress(server.machine) !== canonicalAddress(of.addresses[0] ?? ""))
+    throw refusal(`reaches ${of.name} by another address than the declared one`);
+}
+
+/** With the model's blanks, port and options; by address, which needs no name server. */
+function lineLike({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
+  const body = withoutOurMark(server.line.body);
+  const { words } = haproxyWords(body);
+  const [, name, address] = words;
+  const port = /:[^:\]]*$/.exec(server.address)?.[0] ?? "";
+  return [
+    body.slice(0, name?.start),
+    freeServerName(server.name, of, host, new Set(pool.map((other) => other.name))),
+    body.slice(name?.end, address?.start),
+    `${bracketed(host.addresses[0] ?? host.name)}${port}`,
+    body.slice(address?.end, words.at(-1)?.end),
+  ].join("");
+}
+
+/** The host's name where the model has its own, and otherwise the pool's next number. */
+export function freeServerName(
+  model: string,
+  of: HostIdentity,
+  host: HostIdentity,
+  taken: ReadonlySet<string>,
+): string {
+  const short = ({ name }: HostIdentity): string => name.split(".")[0] ?? name;
+  const [, stem = "", digits = ""] = /^([\w.-]{0,99}?)(\d{1,6})$/.exec(model) ?? [];
+  const own = model === of.name ? host.name : short(host);
+  const isNumbered = digits !== "" && model !== of.name && model !== short(of);
+  if (!isNumbered && !taken.has(own)) return own;
+  for (let n = Number(digits) + 1; ; n += 1) {
+    const name = isNumbered ? stem + String(n).padStart(digits.length, "0") : `${own}-${n}`;
+    if (!taken.has(name)) return name;
+  }
+}

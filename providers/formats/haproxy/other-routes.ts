@@ -1,0 +1,73 @@
+/** Lines that send traffic to a host without being its server lines. */
+import { type HostIdentity, addressMatcher } from "../addresses.ts";
+import { maskLine } from "../text/mask.ts";
+import type { HaproxyConfig } from "./config.ts";
+import type { ConfigLine } from "./lines.ts";
+import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
+
+/**
+ * Nothing else leads to the host: a `server-template`, a `dispatch`, a `set-dst`, or the health check of a server that
+ * stays. Without its server lines the host would still be asked.
+ * @throws Refusal naming the first line that does.
+ */
+export function refuseOtherRoutes(
+  lines: readonly ConfigLine[],
+  leaving: readonly ServerLine[],
+  host: HostIdentity,
+): void {
+  const isHost = addressMatcher(host);
+  const going = new Set(leaving.map(({ line }) => line));
+  for (const line of lines) {
+    const route = going.has(line) ? undefined : routeOf(line);
+    if (!route || !isHost(addressPart(route.to))) continue;
+    throw lineRefusal(
+      "other-route",
+      line,
+      `${route.does(host.name)}: "${maskLine(line.body.trim())}"; change that line first`,
+    );
+  }
+}
+
+interface Route {
+  readonly to: string;
+  readonly does: (name: string) => string;
+}
+
+function routeOf(line: ConfigLine): Route | undefined {
+  const { keyword, body } = line;
+  const sends = (to = ""): Route => ({ to, does: (name) => `sends traffic to ${name}` });
+  switch (keyword) {
+    case "server-template":
+      return { to: line.words[3] ?? "", does: (name) => `makes servers of ${name} from a template` };
+    case "dispatch":
+      return sends(line.words[1]);
+    case "tcp-request":
+    case "http-request":
+      return body.includes("set-dst") ? sends(/\bset-dst\s+\w+\(([^)]*)\)/.exec(body)?.[1]) : undefined;
+    case "server":
+    case "default-server":
+    case "tcp-check":
+    case "http-check":
+      return body.includes("addr") ? healthRoute(line.words) : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function healthRoute(words: readonly string[]): Route {
+  const at = words.findIndex((word, index) => index > 0 && /^(?:agent-)?addr$/.test(word));
+  return { to: words[at + 1] ?? "", does: (name) => `has the health of another server asked of ${name}` };
+}
+
+/** Every `server-template`, by its place and the name that its servers are made from. */
+export const templatesIn = (
+  config: HaproxyConfig,
+): { file: string; line: number; section: string; address: string }[] =>
+  config.lines
+    .filter(({ keyword }) => keyword === "server-template")
+    .map(({ file, number, section, words }) => ({
+      file: file.path,
+      line: number,
+      section: section.title,
+      address: words[3] ?? "",
+    }));

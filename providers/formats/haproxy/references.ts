@@ -1,0 +1,82 @@
+/** Refuses to take out a server that another line needs. */
+import type { HostIdentity } from "../addresses.ts";
+import { maskLine } from "../text/mask.ts";
+import { Refusal } from "../text/refusal.ts";
+import type { ConfigLine } from "./lines.ts";
+import { mentionedServers, staleNumbers, testedNumbers } from "./mentions.ts";
+import { type ServerLine, bySection, lineLocation, lineRefusal, locationSeenFrom } from "./servers.ts";
+
+/**
+ * No other line of the files needs the leaving servers by name or number: haproxy would not start, or a rule would
+ * change its meaning in silence.
+ * @throws Refusal naming the line that does.
+ */
+export function refuseReferences(
+  lines: readonly ConfigLine[],
+  servers: readonly ServerLine[],
+  leaving: readonly ServerLine[],
+  host: HostIdentity,
+): void {
+  if (leaving.length === 0) return;
+  const going = new Set(leaving.map(({ line }) => line));
+  const staying = lines.filter((line) => !going.has(line));
+  const mentions = firstMentions(staying);
+  const open = staying.filter((line) => line.unbalanced);
+  for (const server of leaving) {
+    const { section, name } = server;
+    const by =
+      mentions.get(`${section.name}/${name}`) ??
+      mentions.get(`?/${name}`) ??
+      open.find((line) => line.body.includes(line.section === section ? name : `${section.name}/${name}`));
+    if (by) refuseReference(by, server, host);
+  }
+  refuseServerNumbers(staying, servers, leaving, host);
+}
+
+function firstMentions(lines: readonly ConfigLine[]): Map<string, ConfigLine> {
+  const mentions = new Map<string, ConfigLine>();
+  for (const line of lines) {
+    for (const name of mentionedServers(line)) if (!mentions.has(name)) mentions.set(name, line);
+  }
+  return mentions;
+}
+
+function refuseReference(by: ConfigLine, { section, name, line }: ServerLine, host: HostIdentity): never {
+  const server = `${name} of ${section.title} (${host.name}, ${locationSeenFrom(by, line)})`;
+  throw lineRefusal(
+    "server-referred-to",
+    by,
+    `refers to ${server}: "${maskLine(by.body.trim())}"; change that line first`,
+  );
+}
+
+/** `srv_id 3` is a position among the servers, and those behind a server that leaves move up. */
+function refuseServerNumbers(
+  staying: readonly ConfigLine[],
+  servers: readonly ServerLine[],
+  leaving: readonly ServerLine[],
+  host: HostIdentity,
+): void {
+  const tests = staying
+    .map((line) => ({ line, tested: testedNumbers(line) }))
+    .filter(({ tested }) => tested.length > 0);
+  if (tests.length === 0) return;
+  const going = new Set(leaving);
+  const all = bySection(servers);
+  for (const [of, [first]] of bySection(leaving)) {
+    if (!first) continue;
+    const stale = staleNumbers(all.get(of) ?? [], going);
+    const by = tests.find(
+      ({ line, tested }) =>
+        (line.section === first.section || /^(?:frontend|defaults)$/.test(line.section.kind)) &&
+        tested.some((number) => (number === undefined ? stale.size > 0 : stale.has(number))),
+    );
+    if (!by) continue;
+    throw new Refusal(
+      "server-numbered",
+      `${lineLocation(by.line)} asks for a server by its number, which ${first.section.title} counts anew without ` +
+        `${first.name} (${host.name}, ${locationSeenFrom(by.line, first.line)}): "${maskLine(by.line.body.trim())}"; change that line first`,
+      { about: lineLocation(by.line) },
+    );
+  }
+}

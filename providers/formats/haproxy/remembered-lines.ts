@@ -1,0 +1,240 @@
+/** What a stack remembers of haproxy's files: enough to put a lost line back, nothing that is secret. */
+import { hash } from "node:crypto";
+import type { HostIdentity } from "../addresses.ts";
+import { groupBy } from "../collections.ts";
+import { joinLines } from "../text/lines.ts";
+import { maskLine } from "../text/mask.ts";
+import { Refusal } from "../text/refusal.ts";
+import type { HaproxyConfig } from "./config.ts";
+import { type FilePlace, serverPlaceOf, withoutOurMark } from "./edit.ts";
+import {
+  type FormerSection,
+  type LostServer,
+  lineIdentity,
+  mergeRestoredLines,
+  placeLostServers,
+  withLineEnds,
+} from "./former-positions.ts";
+import { type ConfigLine, type ConfigSection, configLineAt } from "./lines.ts";
+import { freeServerName } from "./new-servers.ts";
+import { refuseUneditable } from "./refusals.ts";
+import {
+  type ServerLine,
+  bySection,
+  lineLocation,
+  optionsOf,
+  sectionKey,
+  serverLines,
+  serversOfHost,
+} from "./servers.ts";
+import { haproxyWords } from "./tokens.ts";
+
+/**
+ * What is remembered of the sections in which the hosts have servers, so that lost lines can come back where they
+ * were. Key: `<path> <section title>`, with ` #2` for the second of the same title in that file; value: lines joined by
+ * `\n`. A server line is there as it is, a line near one as `~` and four hex digits of its hash: its place can be found
+ * again, and a secret cannot be guessed from it.
+ */
+export type KnownLines = Readonly<Record<string, string>>;
+
+/** Lines above and below a server line that are remembered. */
+const LINES_AROUND = 3;
+
+/**
+ * The same files and hosts give the same text.
+ * @throws Refusal as `dropHostServers`, when it cannot be told which lines are a host's.
+ */
+export function knownLinesOf({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): KnownLines {
+  const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
+  const shorten = lineHasher();
+  return Object.fromEntries(
+    [...sectionsByTitle(lines)]
+      .filter(([, [header]]) => header && wanted.has(header.section))
+      .map(([of, section]) => [of, linesOfSection(section, shorten).join("\n")]),
+  );
+}
+
+/**
+ * Puts a host's lost server lines back where they were among the lines of their section, with the line end of their
+ * neighbours. A section that has the host already stays as it is. A line that is remembered only as a hash stays lost.
+ * A server whose name now belongs to another host gets the next free name. Where nothing comes back, the configuration
+ * is the object given.
+ * @throws Refusal naming file, section and line, when the section is gone, when another server has the line's `id` or
+ *   `cookie`, or when the place is now between `.if` and `.endif`.
+ */
+export function restoreHostServers(
+  config: HaproxyConfig,
+  knownLines: KnownLines,
+  host: HostIdentity,
+): { config: HaproxyConfig; restored: FilePlace[] } {
+  const present = sectionsByTitle(config.lines);
+  const former = Object.entries(knownLines).map(([of, text], at) => formerSection(of, text, at));
+  const servers = bySection(serversOfHost(serverLines(former.flatMap(({ lines }) => lines)), host));
+  const sections = former.flatMap(({ of, path, lines }): FormerSection[] => {
+    const ofHost = lines[0] && servers.get(sectionKey(lines[0].section));
+    return ofHost ? [{ path, lines, gaps: gapsIn(lines), servers: ofHost, present: present.get(of) ?? [] }] : [];
+  });
+  const shorten = lineHasher();
+  return putLinesBack(config, sections, host, (line) => (isShown(line) ? lineIdentity(line) : shorten(line.body)));
+}
+
+/** @param keyOf equal for a present line and the remembered line that it was */
+function putLinesBack(
+  config: HaproxyConfig,
+  sections: readonly FormerSection[],
+  host: HostIdentity,
+  keyOf: (line: ConfigLine) => string,
+): { config: HaproxyConfig; restored: FilePlace[] } {
+  const servers = bySection(config.servers);
+  const lacking = sections
+    .map((section) => ({ ...section, missing: missingOf(section, servers, host) }))
+    .filter(({ missing }) => missing.length > 0);
+  for (const { missing } of lacking) refuseUneditable(missing, host);
+  const texts = groupBy(lacking.length > 0 ? config.lines : [], (line) => line.file);
+  const added = lacking.flatMap((section) => {
+    const [header] = section.present;
+    if (!header) return refuseGone(section, host);
+    return placeLostServers(section, section.missing, texts.get(header.file) ?? [], host, keyOf);
+  });
+  const merged = new Map(
+    [...groupBy(added, ({ put }) => put.file)].map(([file, some]) => [
+      file,
+      mergeRestoredLines(texts.get(file) ?? [], some),
+    ]),
+  );
+  const numbers = new Map([...merged.values()].flatMap((lines) => lines.map((line, at) => [line, at + 1])));
+  return {
+    config: config.withTexts((file) => {
+      const lines = merged.get(file);
+      return lines ? joinLines(withLineEnds(lines)) : file.text;
+    }),
+    restored: added.map(({ server, put }) => ({
+      ...serverPlaceOf({ ...server, line: put }),
+      line: numbers.get(put) ?? 0,
+    })),
+  };
+}
+
+function missingOf(
+  { servers: former, present: [header] }: FormerSection,
+  servers: ReadonlyMap<string, ServerLine[]>,
+  host: HostIdentity,
+): LostServer[] {
+  const now = (header && servers.get(sectionKey(header.section))) ?? [];
+  const present = serversOfHost(now, host);
+  if (present.length >= former.length) return [];
+  const ofHost = new Set(present);
+  const others = now.filter((entry) => !ofHost.has(entry));
+  const namesOfOthers = new Set(others.map(({ name }) => name));
+  const taken = new Set([...now, ...former].map(({ name }) => name));
+  return former
+    .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
+    .map((server) => {
+      const isRenamed = namesOfOthers.has(server.name);
+      // a cookie may be shared on purpose, but one that was numbered like the names now belongs to another host
+      refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
+      const { body } = server.line;
+      if (!isRenamed) return { ...server, body };
+      const name = freeServerName(server.name, host, host, taken);
+      taken.add(name);
+      const [, old] = haproxyWords(body).words;
+      return { ...server, name, body: body.slice(0, old?.start) + name + body.slice(old?.end) };
+    });
+}
+
+function refuseSharedOptions(
+  server: ServerLine,
+  others: readonly ServerLine[],
+  options: readonly string[],
+  host: HostIdentity,
+): void {
+  for (const option of options) {
+    const value = optionValue(server, option);
+    const other = value === undefined ? undefined : others.find((each) => optionValue(each, option) === value);
+    if (other === undefined) continue;
+    throw new Refusal(
+      "no-way-back",
+      `${lineLocation(other.line)} already has a server ${other.name} at ${other.address} with the \`${option}\` that ${host.name} had; ` +
+        `add a line for ${server.address} manually, with a name and \`${option}\` of its own`,
+    );
+  }
+}
+
+function optionValue(server: ServerLine, option: string): string | undefined {
+  const options = optionsOf(server);
+  return options.includes(option) ? options[options.indexOf(option) + 1] : undefined;
+}
+
+function refuseGone({ path, servers: [first] }: FormerSection, host: HostIdentity): never {
+  throw new Refusal(
+    "no-way-back",
+    `${first?.section.title ?? ""} is no longer in ${path}, so "${maskLine(first?.line.body.trim() ?? "")}" of ${host.name} ` +
+      `has no place; put it back by hand`,
+  );
+}
+
+/** Each backend and listen under its key of `KnownLines`. */
+function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]> {
+  const counts = new Map<string, number>();
+  const sections = [...groupBy(lines, (line) => line.section).values()];
+  return new Map(
+    sections.map((section) => {
+      const of = `${section[0].file.path} ${section[0].section.title}`;
+      const nth = (counts.get(of) ?? 0) + 1;
+      counts.set(of, nth);
+      return [nth > 1 ? `${of} #${nth}` : of, section];
+    }),
+  );
+}
+
+/** A server that a run had disabled for a while is remembered as enabled. */
+function linesOfSection(section: readonly ConfigLine[], shorten: (body: string) => string): string[] {
+  const isNear = new Uint8Array(section.length);
+  section.forEach((line, at) => {
+    if (isServer(line)) isNear.fill(1, Math.max(0, at - LINES_AROUND), at + LINES_AROUND + 1);
+  });
+  return section
+    .filter((_, at) => isNear[at] === 1)
+    .map((line) => (isShown(line) ? withoutOurMark(line.body) : shorten(line.body)));
+}
+
+const isServer = (line: ConfigLine): boolean => line.keyword === "server";
+const isShown = (line: ConfigLine): boolean => isServer(line) && maskLine(line.body) === line.body;
+
+/** `~3f0a` for a line's body. A section may repeat a line thousands of times. */
+function lineHasher(): (body: string) => string {
+  const known = new Map<string, string>();
+  return (body) => {
+    const short = known.get(body) ?? `~${hash("sha256", body).slice(0, 4)}`;
+    known.set(body, short);
+    return short;
+  };
+}
+
+/** A remembered section as lines. Their real numbers are unknown, so refusals do not cite the file itself. */
+function formerSection(
+  of: string,
+  text: string,
+  occurrence: number,
+): { of: string; path: string; lines: ConfigLine[] } {
+  const [, path = of, kind = "", name = ""] = /^(.+?) (backend|listen) (.*?)(?: #\d+)?$/.exec(of) ?? [];
+  const file = { path: `what is remembered of ${path},`, text: "" };
+  const section: ConfigSection = { kind, name, title: `${kind} ${name}`, occurrence, defaults: undefined };
+  const lines = text.split("\n").map((body, at) => configLineAt({ body, eol: "" }, { file, number: at + 1, section }));
+  return { of, path, lines };
+}
+
+/**
+ * The lines behind which others may be missing: remembered are only the three above and below each server line. (A
+ * server line that is kept as a hash looks like any other line here, so there may be more than six in a row.)
+ */
+function gapsIn(lines: readonly ConfigLine[]): Set<ConfigLine> {
+  const gaps = new Set<ConfigLine>();
+  let since = 0;
+  lines.forEach((line, at) => {
+    since = isServer(line) ? 0 : since + 1;
+    const until = lines.slice(at + 1, at + 1 + LINES_AROUND).findIndex(isServer);
+    if (since >= LINES_AROUND && until < 0) gaps.add(line);
+  });
+  return gaps;
+}

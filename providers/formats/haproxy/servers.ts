@@ -1,0 +1,179 @@
+import { hostApiPort } from "../../engine/model/identity.ts";
+import { type HostIdentity, addressMatcher, isIpLiteral } from "../addresses.ts";
+import { groupBy } from "../collections.ts";
+import type { RefusalCode } from "../text/refusal-codes.ts";
+import { Refusal } from "../text/refusal.ts";
+import type { ConfigLine, ConfigSection } from "./lines.ts";
+
+/** A `server` line of a `backend` or `listen` section. */
+export interface ServerLine {
+  readonly line: ConfigLine;
+  readonly section: ConfigSection;
+  readonly name: string;
+  /** As written, quotes undone: `192.168.55.12:8443`, `[fd00::12]:8443`, `ipv4@master-1.example.com:8443`. */
+  readonly address: string;
+  /** The address without family, brackets and port; empty for a socket. */
+  readonly machine: string;
+  /** Its own `disabled`/`enabled`, else what the `default-server` lines above it say. */
+  readonly disabled: boolean;
+}
+
+const FAMILY = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[46])@/;
+/** Server options whose next word is a value of their own, so that `cookie disabled` disables nothing. */
+const TAKES_VALUE =
+  /^(?:cookie|track|redir|name|sni|id|observe|on-error|on-marked-down|on-marked-up|agent-send|namespace)$/;
+/** The names a stock installation gives to positions, whatever host stands there: roles/openshift_loadbalancer. */
+const STOCK_NAME = /^master\d+$/;
+
+/**
+ * Every `server` line of the backends and listens, in file order.
+ * @throws Refusal when such a line has an open quote or lacks its address.
+ */
+export function serverLines(lines: readonly ConfigLine[]): ServerLine[] {
+  const noted = new Map<ConfigSection, boolean>();
+  const inherited = (section: ConfigSection | undefined): boolean =>
+    section !== undefined && (noted.get(section) ?? inherited(section.defaults));
+  return lines.flatMap((line) => {
+    const { keyword } = line;
+    if (keyword === "default-server") {
+      noted.set(line.section, isDisabled(line.words, inherited(line.section), 1));
+    }
+    return keyword === "server" && hasServers(line.section) ? [readServerLine(line, inherited(line.section))] : [];
+  });
+}
+
+/** A section of a kind that has servers to send clients to. */
+export const hasServers = ({ kind }: ConfigSection): boolean => kind === "backend" || kind === "listen";
+
+function readServerLine(line: ConfigLine, inherited: boolean): ServerLine {
+  const { words } = line;
+  const [, name, address] = words;
+  if (line.unbalanced)
+    throw lineRefusal("quote-open", line, "has a quote that is never closed; close it, then try again");
+  if (!name || !address)
+    throw lineRefusal("server-line-incomplete", line, "is a server line without a name and an address; mend it first");
+  return {
+    line,
+    section: line.section,
+    name,
+    address,
+    machine: addressPart(address),
+    disabled: isDisabled(words, inherited, 3),
+  };
+}
+
+/** `haproxy.cfg line 12 (backend mgmt8443)`: how every refusal names its place. */
+export function lineLocation({ file, number, section }: ConfigLine): string {
+  return `${file.path} line ${number}${section.title === "" ? "" : ` (${section.title})`}`;
+}
+
+/** A refusal about a line; `text` continues the sentence behind its place. */
+export const lineRefusal = (code: RefusalCode, line: ConfigLine, text: string): Refusal =>
+  new Refusal(code, `${lineLocation(line)} ${text}`, { about: lineLocation(line) });
+
+/** `line 12` seen from a line of the same file, else with the path. */
+export function locationSeenFrom(from: ConfigLine, { file, number }: ConfigLine): string {
+  return file.path === from.file.path ? `line ${number}` : `${file.path} line ${number}`;
+}
+
+/** One string per section of all files. */
+export function sectionKey(section: ConfigSection): string {
+  return `${section.title}\n${section.occurrence}`;
+}
+
+/** The servers of each section, under its `sectionKey`. */
+export const bySection = (servers: readonly ServerLine[]): Map<string, ServerLine[]> =>
+  groupBy(servers, ({ section }) => sectionKey(section));
+
+/** What stands behind name and address. */
+export const optionsOf = ({ line }: ServerLine): string[] => line.words.slice(3);
+
+/** Whether a server's option is the mark `disabled`, not the value of the option before it. */
+function isDisabledMark(options: readonly string[], at: number): boolean {
+  return options[at] === "disabled" && !TAKES_VALUE.test(options[at - 1] ?? "");
+}
+
+/** Options begin at word `from`; the last mark holds. */
+function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
+  for (let at = words.length - 1; at >= from; at--) {
+    if (words[at] === "enabled") return false;
+    if (isDisabledMark(words, at)) return true;
+  }
+  return inherited;
+}
+
+/** The address of `address[:port]`: family prefix, brackets and port taken off; empty for a socket path. */
+export function addressPart(written: string): string {
+  const bare = written.replace(FAMILY, "");
+  if (bare.includes("/") || bare.includes("@")) return "";
+  const bracketed = /^\[([^\]]*)\](?::[^:]*)?$/.exec(bare);
+  return bracketed?.[1] ?? bare.replace(/:[^:]*$/, "");
+}
+
+/** The port of `address:port`, or the first of a range; undefined unless it is written as a number. */
+export function portPart(written: string): number | undefined {
+  const bare = written.replace(FAMILY, "");
+  const port = bare.includes("/") || bare.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(bare)?.[1];
+  return port === undefined ? undefined : Number(port);
+}
+
+/**
+ * The host's server lines: by address, or by the server's name unless the line has another machine's IP address.
+ * @throws Refusal when name and address contradict each other, or when the address comes from the environment.
+ */
+export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity): ServerLine[] {
+  const isHost = addressMatcher(host);
+  const byAddress = servers.filter(({ machine }) => isHost(machine));
+  const byName = servers.filter((server) => server.name === host.name && !isHost(server.machine));
+  const foreign = new Set(byName.filter((server) => namesAnotherMachine(server, host)));
+  refuseContradictions([...foreign], byAddress, host);
+  const named = byName.filter((server) => !foreign.has(server));
+  const matching = new Set([...byAddress, ...named]);
+  refuseHiddenAddresses(servers, matching, host);
+  return servers.filter((server) => matching.has(server));
+}
+
+function namesAnotherMachine(server: ServerLine, host: HostIdentity): boolean {
+  return isIpLiteral(server.machine) && host.addresses.some(isIpLiteral);
+}
+
+function refuseContradictions(
+  foreign: readonly ServerLine[],
+  byAddress: readonly ServerLine[],
+  host: HostIdentity,
+): void {
+  if (foreign.length === 0 || STOCK_NAME.test(host.name)) return;
+  const sections = bySection(byAddress);
+  for (const { line, section, address } of foreign) {
+    const other = sections.get(sectionKey(section))?.find((each) => each.name !== host.name);
+    const misnamed = `calls ${address} by the name ${host.name}`;
+    const refusal = (code: RefusalCode, why: string): Refusal =>
+      lineRefusal(code, line, `${misnamed}, ${why}; correct the one that is wrong, then try again`);
+    if (!other && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
+      throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
+    if (!other) continue;
+    const why = `but line ${other.line.number} gives ${host.name}'s address ${other.address} to ${other.name}`;
+    throw refusal("server-named-twice", why);
+  }
+}
+
+/** An address from haproxy's environment may be the host's: refused in API pools that have no line of it. */
+function refuseHiddenAddresses(
+  servers: readonly ServerLine[],
+  matching: ReadonlySet<ServerLine>,
+  host: HostIdentity,
+): void {
+  const unknown = servers.filter(
+    ({ machine, address }) => machine.includes("$") && (portPart(address) ?? hostApiPort(host)) === hostApiPort(host),
+  );
+  if (unknown.length === 0) return;
+  const known = new Set([...matching].map((server) => sectionKey(server.section)));
+  const first = unknown.find((server) => !known.has(sectionKey(server.section)));
+  if (!first) return;
+  throw new Refusal(
+    "server-address-hidden",
+    `${lineLocation(first.line)} takes the address ${first.address} from haproxy's environment, so it cannot be told ` +
+      `whether it is ${host.name}; write the address out, then try again`,
+    { about: `${lineLocation(first.line)} ${host.name}` },
+  );
+}

@@ -1,0 +1,90 @@
+/** Reads and edits the text of /etc/hosts. An edit adds or deletes whole lines, and keeps every other byte. */
+import { canonicalAddress, isIpLiteral } from "./addresses.ts";
+import { groupBy } from "./collections.ts";
+import { mapLines } from "./text/lines.ts";
+
+export const hostsFilePath = "/etc/hosts";
+
+export interface HostsEntry {
+  /** From 1. */
+  readonly line: number;
+  readonly address: string;
+  /** At least one, as they are written. */
+  readonly names: readonly string[];
+}
+
+/** The lines with their line ends. */
+const wholeLines = (text: string): string[] => mapLines(text, (body, eol) => body + eol);
+const withoutNewline = (line: string): string => (line.endsWith("\n") ? line.slice(0, -1) : line);
+
+/** Lines that are not an address followed by names are left out, so that no edit touches them. */
+export function parseHostsEntries(text: string): HostsEntry[] {
+  return wholeLines(text).flatMap((whole, at): HostsEntry[] => {
+    const line = withoutNewline(whole);
+    // an editor may show the text behind a lone carriage return as another line
+    if (/\r[^\r]/.test(line)) return [];
+    const [address = "", ...names] = line.split("#", 1)[0]?.match(/[^ \t\r]+/g) ?? [];
+    return isIpLiteral(address) && names.length > 0 ? [{ line: at + 1, address, names }] : [];
+  });
+}
+
+export function withoutEntries(text: string, entries: readonly HostsEntry[]): string {
+  const deleted = new Set(entries.map(({ line }) => line));
+  return wholeLines(text)
+    .filter((_line, at) => !deleted.has(at + 1))
+    .join("");
+}
+
+const entryKey = ({ address, names }: HostsEntry): string => [address, ...names].map(canonicalAddress).join(" ");
+
+/**
+ * Puts a host's entries back from the copies that were kept when they were deleted.
+ * @param copies the newest first
+ */
+export function withRestoredEntries(
+  text: string,
+  copies: readonly string[],
+  isOwn: (entry: HostsEntry) => boolean,
+): string {
+  const current = parseHostsEntries(text);
+  const restored = copies.flatMap((copy) => {
+    const missing = findDeletedEntries(current, parseHostsEntries(copy), isOwn);
+    return missing.length === 0 ? [] : [{ copy, result: insertLines(text, copy, missing) }];
+  });
+  // after several retirements, only an older copy has the original order of the lines
+  return (restored.find(({ copy, result }) => copy === result) ?? restored[0])?.result ?? text;
+}
+
+/** None if somebody has added a new entry for one of the names since the copy was made. */
+function findDeletedEntries(
+  current: readonly HostsEntry[],
+  earlier: readonly HostsEntry[],
+  isOwn: (entry: HostsEntry) => boolean,
+): HostsEntry[] {
+  const [present, known] = [new Set(current.map(entryKey)), new Set(earlier.map(entryKey))];
+  const missing = earlier.filter((entry) => !present.has(entryKey(entry)) && isOwn(entry));
+  const names = new Set(missing.flatMap((entry) => entry.names.map(canonicalAddress)));
+  const isReplaced = current.some(
+    (entry) => !known.has(entryKey(entry)) && entry.names.some((name) => names.has(canonicalAddress(name))),
+  );
+  return isReplaced ? [] : missing;
+}
+
+/** Inserts each entry behind the last line that precedes it in the copy and is still in the text. */
+function insertLines(text: string, copy: string, entries: readonly HostsEntry[]): string {
+  const lines = wholeLines(text);
+  const places = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));
+  const wanted = new Set(entries.map(({ line }) => line));
+  const insertions: { at: number; line: string }[] = [];
+  let at = 0;
+  for (const [n, line] of wholeLines(copy).entries()) {
+    const [first, second] = places.get(withoutNewline(line)) ?? [];
+    if (wanted.has(n + 1)) insertions.push({ at, line });
+    else if (at < lines.length && withoutNewline(lines[at] ?? "") === withoutNewline(line)) at += 1;
+    else if (first !== undefined && second === undefined) at = first + 1;
+  }
+  const byPlace = groupBy(insertions, (insertion) => insertion.at);
+  const insertedAt = (place: number): string[] => (byPlace.get(place) ?? []).map(({ line }) => line);
+  const all = [...lines.flatMap((line, place) => [...insertedAt(place), line]), ...insertedAt(lines.length)];
+  return all.map((line, place) => (place < all.length - 1 ? `${withoutNewline(line)}\n` : line)).join("");
+}

@@ -1,0 +1,246 @@
+/** Takes hosts out of an inventory of one file or several, proves the edit over all of them, and puts names back. */
+import type { HostIdentity } from "../addresses.ts";
+import { Refusal } from "../text/refusal.ts";
+import { type InventoryFile, readInventory } from "./file.ts";
+import {
+  type Inventories,
+  type NamedText,
+  joinInventories,
+  namesInInventory,
+  readInventories,
+  readInventoryPart,
+} from "./files.ts";
+import { restoreToIni } from "./ini/restore.ts";
+import { proveEdit } from "./model/compare.ts";
+import { findMoveToFront } from "./model/first.ts";
+import { anyHostMatcher } from "./model/host-names.ts";
+import type { GroupPlace, InventoryForm } from "./model/inventory.ts";
+import {
+  type KeptGroup,
+  groupsKeptWith,
+  groupsOfEtcdAlone,
+  proveLeftEtcd,
+  verifyKeptGroups,
+} from "./model/leave-group.ts";
+import { restoreToYaml } from "./yaml/restore.ts";
+
+/** A host that is to be the first of a group. */
+export interface FirstOfGroup {
+  readonly group: string;
+  readonly host: HostIdentity;
+}
+
+export interface LeavingIdentity extends HostIdentity {
+  /** It leaves `[etcd]`, and no other group. */
+  readonly onlyEtcd?: true;
+  /** It leaves every group but these. */
+  readonly keeps?: readonly KeptGroup[];
+}
+
+/** The inventory's names of the hosts that leave, by the groups that they leave. */
+export interface LeavingNames {
+  readonly wholly: ReadonlySet<string>;
+  readonly onlyEtcd: ReadonlySet<string>;
+  readonly keeps: ReadonlyMap<string, readonly KeptGroup[]>;
+}
+
+/** A name that is not in a group has nothing to keep there. @throws Refusal as `namesInInventory` does */
+export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
+  const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keeps: new Map<string, KeptGroup[]>() };
+  for (const host of leaving)
+    for (const name of namesInInventory(all, host)) {
+      const kept = (host.keeps ?? []).filter((group) => all.resolved.hosts.get(name)?.groups.includes(group));
+      if (kept.length > 0) names.keeps.set(name, kept);
+      else names[host.onlyEtcd ? "onlyEtcd" : "wholly"].add(name);
+    }
+  return names;
+}
+
+export interface InventoryEdit {
+  readonly text: string;
+  /** A leaving host was in it. */
+  readonly dropped: boolean;
+  /** The hosts that were moved to the front of a group. */
+  readonly moved: readonly FirstOfGroup[];
+}
+
+export interface FileEdit extends InventoryEdit {
+  readonly path: string;
+}
+
+/** An inventory that was edited. */
+export interface EditedInventories {
+  /** One edit for each file that changes, in the order of writing. */
+  readonly edits: readonly FileEdit[];
+  /** What all files say then. */
+  readonly after: Inventories;
+}
+
+/**
+ * The inventory without these hosts, in every group and under every name, and with the holders of authorities first.
+ * @throws Refusal naming the line that cannot be understood or edited, or what the edit would change besides
+ */
+export function editInventory(
+  text: string,
+  form: InventoryForm,
+  leaving: readonly LeavingIdentity[],
+  firsts: readonly FirstOfGroup[] = [],
+): InventoryEdit {
+  const before = readInventories([{ path: form === "yaml" ? ".yml" : ".ini", text }]);
+  return editInventories(before, leaving, firsts).edits[0] ?? { text, dropped: false, moved: [] };
+}
+
+/**
+ * `editInventory` for several files. A file that ties a name to an address is written last, so that an interrupted edit
+ * can still be understood and completed. @throws Refusal with the file's path, where there are several
+ */
+export function editInventories(
+  before: Inventories,
+  leaving: readonly LeavingIdentity[],
+  firsts: readonly FirstOfGroup[] = [],
+): EditedInventories {
+  const { wholly: names, onlyEtcd, keeps } = leavingNamesIn(before, leaving);
+  const partly = new Set([...onlyEtcd, ...keeps.keys()]);
+  let after = outOfEtcd(withoutNames(before, names), onlyEtcd);
+  for (const [name, kept] of keeps) after = onlyInGroups(after, name, kept);
+  const dropped = after.files.map(({ text }) => text);
+  const moved: (FirstOfGroup & { path: string })[] = [];
+  for (const first of firsts) {
+    const move = findMoveToFront(after.inventory, after.resolved, first.group, first.host);
+    if (move === undefined) continue;
+    const declares = ({ inventory }: Inventories["files"][number], name?: string) =>
+      inventory.hosts.some((entry) => entry.group === move.owner && (name === undefined || entry.name === name));
+    const file = after.files.find((part) => declares(part));
+    if (file === undefined || !declares(file, move.name))
+      throw new Refusal(
+        "first-in-other-file",
+        `${move.name} is to be the first of [${first.group}] in the inventory, which begins in ${file?.path ?? "no file"}, and ${move.name} is in another file of the folder; move its line there by hand`,
+        { about: first.group },
+      );
+    moved.push({ ...first, path: file.path });
+    after = withFileTexts(
+      after,
+      after.files.map((part) => (part === file ? file.toFront(move) : part.text)),
+    );
+  }
+  if (after.files.every(({ text }, at) => text === before.files[at]?.text)) return { edits: [], after };
+  const movedNames = moved.flatMap(({ host }) => [...namesInInventory(before, host)]);
+  proveEdit(before.resolved, after.resolved, { leaving: names, partly, moved: new Set(movedNames) });
+  for (const { group, host } of moved) {
+    const now = after.resolved.groups.get(group)?.hosts[0] ?? "nobody";
+    if (!namesInInventory(before, host).has(now))
+      throw new Refusal(
+        "first-shares-lines",
+        `${host.name} is to be the first of [${group}] in the inventory, and ${now} would be, since groups share their lines; write them apart by hand`,
+        { about: group },
+      );
+  }
+  const isIdentified = anyHostMatcher(leaving);
+  const identifies = ({ path }: NamedText): boolean =>
+    before.files.some(
+      (file) =>
+        file.path === path &&
+        file.inventory.hosts.some(
+          ({ name, variables }) =>
+            (names.has(name) || partly.has(name)) && (hasAddress(variables) || isIdentified(name)),
+        ),
+    );
+  const edits = after.files
+    .map(({ path, text }, at): FileEdit => ({
+      path,
+      text,
+      dropped: dropped[at] !== before.files[at]?.text,
+      moved: moved.filter((entry) => entry.path === path).map(({ group, host }) => ({ group, host })),
+    }))
+    .filter(({ text }, at) => text !== before.files[at]?.text)
+    .toSorted((a, b) => Number(identifies(a)) - Number(identifies(b)));
+  return { edits, after };
+}
+
+/** @throws Refusal when a name cannot leave `[etcd]` alone */
+function outOfEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
+  if (names.size === 0) return before;
+  const after = withoutNames(before, names, groupsOfEtcdAlone(before.resolved));
+  for (const name of names) proveLeftEtcd(before, after.resolved, name);
+  return after;
+}
+
+/** @throws Refusal when the name cannot stay in these groups alone */
+function onlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
+  const kept = groupsKeptWith(before.resolved, groups);
+  const left = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
+  const after = withoutNames(before, new Set([name]), left);
+  verifyKeptGroups(before.resolved, after.resolved, name, groups);
+  return after;
+}
+
+const withoutNames = (now: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
+  withFileTexts(
+    now,
+    now.files.map((file) => file.drop(names, groups).text),
+  );
+
+const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
+  variables.has("ansible_host") || variables.has("ansible_ssh_host");
+
+function withFileTexts(now: Inventories, texts: readonly string[]): Inventories {
+  if (now.files.every(({ text }, at) => text === texts[at])) return now;
+  return joinInventories(
+    now.files.map((file, at) => {
+      const text = texts[at] ?? file.text;
+      return text === file.text ? file : readInventoryPart({ path: file.path, text }, now.files.length > 1);
+    }),
+    now.beside,
+  );
+}
+
+/** A host comes back into an inventory. */
+export interface RestoredText {
+  readonly text: string;
+  readonly restored: readonly GroupPlace[];
+}
+
+/**
+ * Puts a host, by all its names, back into the groups it had in `previous`, where it stood: behind the nearest line
+ * above that both files have in that section, else in front of the nearest below, else behind the group's last host. A
+ * group that has the host already stays as it is; `line` counts in the returned text. A range, a flow mapping or an
+ * anchor of YAML comes back only where the lines around it are what the removal left.
+ * @param isWanted the groups that it may come back into
+ * @throws Refusal when its place is gone or changed, or when a line cannot be understood.
+ */
+export function restoreNames(
+  inventory: string,
+  previous: string,
+  names: ReadonlySet<string>,
+  form: InventoryForm,
+  isWanted: (group: string) => boolean = () => true,
+): RestoredText {
+  if (form === "ini") return restoreToIni(inventory, previous, names, isWanted);
+  try {
+    return restoreToYaml(inventory, withoutUnwanted(inventory, previous, names, isWanted), names);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    const places = readInventory(previous, form)
+      .inventory.hosts.filter(({ name, group }) => names.has(name) && isWanted(group))
+      .map(({ group, line }) => `${group} (line ${line})`);
+    throw new Refusal(
+      "no-way-back",
+      `${error.message}; put it back by hand, where the former file has it: ${places.join(", ")}`,
+    );
+  }
+}
+
+/** The former YAML file without the host in the groups that it is not to come back into. */
+function withoutUnwanted(
+  inventory: string,
+  previous: string,
+  names: ReadonlySet<string>,
+  isWanted: (group: string) => boolean,
+): string {
+  const groupsIn = (file: InventoryFile): string[] =>
+    file.inventory.hosts.filter(({ name }) => names.has(name)).map(({ group }) => group);
+  const former = readInventory(previous, "yaml");
+  const unwanted = new Set(groupsIn(former).filter((group) => !isWanted(group)));
+  if (unwanted.size > 0) for (const group of groupsIn(readInventory(inventory, "yaml"))) unwanted.delete(group);
+  return unwanted.size === 0 ? previous : former.drop(names, unwanted).text;
+}

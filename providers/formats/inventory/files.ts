@@ -1,0 +1,110 @@
+/** Several files that are one inventory, read together and in Ansible's order. */
+import type { HostIdentity } from "../addresses.ts";
+import { refusedAt } from "../text/refusal.ts";
+import { type InventoryFile, readInventory } from "./file.ts";
+import { namesOfHost } from "./model/host-names.ts";
+import { type HostDeclaration, type VariablesBeside, inventoryForm, nothingBeside } from "./model/inventory.ts";
+import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
+
+/** A file by its path, whose ending says how it is read, and its text. */
+export interface NamedText {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** By name and bytewise, folder after folder. */
+export function byAnsibleOrder(a: Pick<NamedText, "path">, b: Pick<NamedText, "path">): number {
+  const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
+  return first && second ? Buffer.compare(first, second) : 0;
+}
+
+/** One of the files. It has no `resolved`: groups may be declared in another file. */
+export type InventoryPart = Omit<InventoryFile, "resolved"> & { readonly path: string };
+
+export interface Inventories {
+  readonly files: readonly InventoryPart[];
+  /** What all of them declare; each declaration knows its file where there are several. */
+  readonly inventory: { readonly hosts: readonly HostDeclaration[] };
+  readonly resolved: ResolvedInventory;
+  readonly beside: VariablesBeside;
+}
+
+/** @throws Refusal naming the line, and the file where there are several */
+export const readInventories = (texts: readonly NamedText[], beside: VariablesBeside = nothingBeside): Inventories =>
+  joinInventories(
+    texts.map((text) => readInventoryPart(text, texts.length > 1)),
+    beside,
+  );
+
+/** @throws Refusal as `readInventories` does */
+export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boolean): InventoryPart {
+  const read = () => readInventory(text, inventoryForm({ path, text }));
+  const file = isOneOfSeveral ? refusedAt(path, read) : read();
+  return {
+    path,
+    text,
+    inventory: file.inventory,
+    drop: (names, groups) => file.drop(names, groups),
+    toFront: (move) => file.toFront(move),
+  };
+}
+
+export function joinInventories(files: Inventories["files"], beside: VariablesBeside): Inventories {
+  const [only] = files;
+  const hosts =
+    files.length === 1 && only
+      ? only.inventory.hosts
+      : files.flatMap(({ path, inventory }) => inventory.hosts.map((host) => ({ ...host, file: path })));
+  return {
+    files,
+    inventory: { hosts },
+    resolved: resolveInventory(
+      files.map(({ inventory }) => inventory),
+      beside,
+    ),
+    beside,
+  };
+}
+
+/** See `namesOfHost`. */
+export const namesInInventory = ({ inventory, resolved }: Inventories, host: HostIdentity): Set<string> =>
+  namesOfHost(inventory, resolved, host);
+
+/**
+ * The declared hosts in the order in which the inventory lists them in a group, those it does not list there left out.
+ * A host is found by its name, its address, or an alias with one of them as `ansible_host`.
+ * @throws Refusal naming the line that does not tell which host it means
+ */
+export function hostsInGroupOrder(all: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {
+  const listed = all.resolved.groups.get(group)?.hosts ?? [];
+  return hosts
+    .map((host) => ({ host: host.name, names: namesInInventory(all, host) }))
+    .map(({ host, names }) => ({ host, at: listed.findIndex((name) => names.has(name)) }))
+    .filter(({ at }) => at >= 0)
+    .sort((a, b) => a.at - b.at)
+    .map(({ host }) => host);
+}
+
+/** What to do about a master whose lines were left in the groups of its scale-up; undefined for any other. */
+export function scaleUpRemedy(all: Inventories, host: HostIdentity): string | undefined {
+  const isIn = (group: string): boolean => hostsInGroupOrder(all, group, [host]).length > 0;
+  if (!isIn("new_masters")) return undefined;
+  const names = namesInInventory(all, host);
+  const moves = ["masters", "nodes", "etcd"]
+    .filter((group) => isIn(`new_${group}`) && !isIn(group))
+    .map((group) => {
+      const entry = all.inventory.hosts.find((each) => each.group === `new_${group}` && names.has(each.name));
+      const line = entry && ` (line ${entry.line}${entry.file === undefined ? "" : ` of ${entry.file}`})`;
+      return `from [new_${group}]${line ?? ""} to [${group}]`;
+    });
+  return `it still stands in [new_masters] after its scale-up: move its line ${moves.join(", and ")}`;
+}
+
+/**
+ * Every group with all its hosts, those of child groups included: sorted, each once. `all` is always there, `ungrouped`
+ * where a host is in no other.
+ */
+export function inventoryGroups({ resolved }: Inventories): Record<string, string[]> {
+  const shown = [...resolved.groups].filter(([name, { hosts }]) => name !== "ungrouped" || hosts.length > 0);
+  return Object.fromEntries(shown.map(([name, { hosts }]) => [name, hosts.toSorted()]));
+}

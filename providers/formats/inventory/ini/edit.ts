@@ -1,0 +1,123 @@
+import { type TextLine, eolOf, joinLines } from "../../text/lines.ts";
+import type { MoveToFront } from "../model/first.ts";
+import { type GroupPlace, type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
+import { patternsWithout } from "../model/ranges.ts";
+import type { IniHost, IniLine, IniSection } from "./read.ts";
+
+/** A line that names the host, and the lines that stand there without it: none, or the rest of a range. */
+export interface IniEdit {
+  readonly line: IniLine;
+  readonly rest: readonly string[];
+}
+
+/** Takes the lines of these names out; see `drop` of an `InventoryFile`. */
+export function dropFromIni(
+  lines: readonly IniLine[],
+  names: ReadonlySet<string>,
+  groups?: ReadonlySet<string>,
+): { text: string; dropped: GroupPlace[] } {
+  const edits = iniEditsOf(
+    groups === undefined ? lines : lines.filter(({ section }) => groups.has(section.group)),
+    names,
+  );
+  const byLine = new Map(edits.map((edit) => [edit.line, edit.rest]));
+  const lineEnd = eolOf(lines);
+  const kept = lines.flatMap((line) => {
+    const rest = byLine.get(line);
+    if (rest === undefined) return line;
+    return rest.map((body, at) => ({ body, eol: at < rest.length - 1 ? line.eol || lineEnd : line.eol }));
+  });
+  return {
+    text: joinLines(kept),
+    dropped: edits.map(({ line }) => ({ group: line.section.group, line: line.number })),
+  };
+}
+
+/** What leaves, in file order. */
+export const iniEditsOf = (lines: readonly IniLine[], names: ReadonlySet<string>): IniEdit[] =>
+  lines
+    .filter((line) => line.host?.names.some((name) => names.has(name)))
+    .map((line) => ({ line, rest: iniLineWithout(line, names) }));
+
+/** The bodies that are left of a line. @throws Refusal for a range that cannot be split */
+function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
+  const { host, body } = line;
+  if (!host || host.names.every((name) => names.has(name))) return [];
+  if (host.quoted)
+    refuseLine(
+      "inventory-line-fixed",
+      line.number,
+      `of [${line.section.group}] holds the host in a range with quotes within`,
+      "write it without quotes",
+    );
+  return patternsWithout(host.pattern, (name) => names.has(name)).map((pattern) =>
+    iniLineWithPattern(body, host, pattern),
+  );
+}
+
+/** The same line, with the same port, variables and comment, for another pattern. */
+export function iniLineWithPattern(
+  body: string,
+  { start, end }: { start: number; end: number },
+  pattern: string,
+): string {
+  return body.slice(0, start) + pattern + body.slice(end);
+}
+
+/** The line of each group's first section, in file order. */
+function firstHeaders(sections: readonly IniSection[]): Map<string, number> {
+  const headers = new Map<string, number>();
+  for (const { group, line } of sections) if (!headers.has(group)) headers.set(group, line);
+  return headers;
+}
+
+/** The INI lines as an inventory. */
+export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
+  const sections = [...new Set(lines.map((line) => line.section))].filter(({ line }) => line > 0);
+  return {
+    hosts: lines.flatMap(({ host, section, number }) => (host ? declarationsOf(host, section.group, number) : [])),
+    known: firstHeaders(sections),
+    declared: firstHeaders(sections.filter(({ kind }) => kind !== "vars")),
+    children: lines.flatMap(({ child, section, number }) =>
+      child === undefined ? [] : [{ group: section.group, child, line: number, at: number }],
+    ),
+    variables: lines.flatMap(({ variable, section }) =>
+      variable ? [{ group: section.group, key: variable[0], value: variable[1] }] : [],
+    ),
+    varsOf: sections.filter(({ kind }) => kind === "vars").map(({ group, line }) => ({ group, line })),
+  };
+}
+
+const declarationsOf = ({ names, port, variables }: IniHost, group: string, line: number): HostDeclaration[] =>
+  names.map((name) => ({ group, name, line, at: line, variables, port }));
+
+/** Moves a host's line, with the comments above it, to the front of its group. @throws Refusal naming the line */
+export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToFront): string {
+  const groupLines = lines.filter((line) => line.host && line.section.group === owner);
+  const first = groupLines[0];
+  const from = groupLines.find((line) => line.host?.names.includes(name));
+  if (!first || !from?.host) return joinLines(lines);
+  const rest = iniLineWithout(from, new Set([name]));
+  const body = rest.length > 0 ? iniLineWithPattern(from.body, from.host, name) : from.body;
+  const comments = rest.length > 0 ? [] : commentsAbove(lines, from);
+  const target = commentsAbove(lines, first)[0] ?? first;
+  const eol = eolOf(lines);
+  const moved: TextLine[] = [...comments, { body, eol: from.eol }];
+  const arranged = lines.flatMap((line): TextLine[] => {
+    const stays = line === from ? rest.map((each) => ({ body: each, eol: from.eol })) : [line];
+    return [...(line === target ? moved : []), ...(comments.includes(line) ? [] : stays)];
+  });
+  const last = lines.at(-1)?.eol ?? "";
+  return joinLines(
+    arranged.map((line, at) => ({ body: line.body, eol: at === arranged.length - 1 ? last : line.eol || eol })),
+  );
+}
+
+/** The comments right above a host's line; those right below the header belong to the group. */
+function commentsAbove(lines: readonly IniLine[], line: IniLine): IniLine[] {
+  const end = line.number - 1;
+  let start = end;
+  while (/^\s*[#;]/.test(lines[start - 1]?.body ?? "")) start -= 1;
+  const isBelowHeader = start === 0 || lines[start - 1]?.number === line.section.line;
+  return isBelowHeader ? [] : lines.slice(start, end);
+}

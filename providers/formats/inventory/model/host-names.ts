@@ -1,0 +1,111 @@
+/** Under which names an inventory lists a host of the cluster. */
+import { type HostIdentity, addressMatcher, canonicalAddress } from "../../addresses.ts";
+import { groupBy } from "../../collections.ts";
+import { Refusal } from "../../text/refusal.ts";
+import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
+import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
+
+/**
+ * The names under which the inventory lists the host: its own name or address, or an alias whose `ansible_host` (on
+ * whatever line, of a group, or in `host_vars`) is one of them; a template (`{{ … }}`) is none. Ansible keeps one
+ * host per name, so its lines are all of this name.
+ * @throws Refusal when two names share the address but not the port, or one place (a range, a group) gives it to
+ *   several: they are several machines behind one address.
+ */
+export function namesOfHost(
+  inventory: Pick<Inventory, "hosts">,
+  resolved: ResolvedInventory,
+  host: HostIdentity,
+): Set<string> {
+  const aliases: { name: string; port: string; line: number; file: string | undefined }[] = [];
+  const exact: string[] = [];
+  const isHost = addressMatcher(host);
+  for (const { name, each } of hostsCalledLike(resolved, host)) {
+    if (isHost(name)) exact.push(name);
+    if (!addressTexts(each).some((address) => isHost(pythonString(address)))) continue;
+    const declaration = declarationsOfName(inventory, name).findLast(
+      ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
+    );
+    const isFromHostVars = declaration === undefined && !isHost(ansibleHostIn(each.inherited));
+    aliases.push({
+      name,
+      port: pythonString(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
+      line: declaration?.line ?? 0,
+      file: isFromHostVars ? `host_vars/${name}` : declaration?.file,
+    });
+  }
+  const [first] = aliases;
+  const other = aliases
+    .slice(1)
+    .find(({ line, file, port }) => (line === first?.line && file === first.file) || port !== first?.port);
+  if (first && other) {
+    const where = ({ line, file }: { line: number; file: string | undefined }) =>
+      line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group");
+    throw new Refusal(
+      "host-address-shared",
+      `inventory ${where(other)} gives ${other.name} the address of ${first.name} (${where(first)}), but ` +
+        `another port or at the same place, so it cannot be told which is ${host.name}; take it out by hand`,
+      { about: where(other) },
+    );
+  }
+  return new Set([...exact, ...aliases.map(({ name }) => name)]);
+}
+
+interface ListedHost {
+  readonly name: string;
+  readonly each: ResolvedHost;
+  /** Its place among the inventory's hosts. */
+  readonly at: number;
+}
+
+// an inventory is gone through once, however many hosts are looked up in it
+const hostsByWord = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
+const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, readonly HostDeclaration[]>>();
+
+/** The hosts whose name or `ansible_host` is one of this host's, in the inventory's order. */
+function hostsCalledLike(resolved: ResolvedInventory, host: HostIdentity): ListedHost[] {
+  const index =
+    hostsByWord.get(resolved) ??
+    groupBy(
+      [...resolved.hosts].flatMap(([name, each], at) => {
+        const listed = { name, each, at };
+        return [name, ...addressTexts(each).map(pythonString)].map((word) => ({ word, listed }));
+      }),
+      ({ word }) => canonicalAddress(word),
+    );
+  hostsByWord.set(resolved, index);
+  const matches = [host.name, ...host.addresses].flatMap((word) => index.get(canonicalAddress(word)) ?? []);
+  return [...new Set(matches.map(({ listed }) => listed))].sort((a, b) => a.at - b.at);
+}
+
+/** The places that declare a name, in their order. */
+export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: string): readonly HostDeclaration[] {
+  const index = declarationsByName.get(hosts) ?? groupBy(hosts, (entry) => entry.name);
+  declarationsByName.set(hosts, index);
+  return index.get(name) ?? [];
+}
+
+/** Whether an address is that of one of these hosts. */
+export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: string) => boolean) =>
+  addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
+
+/** Empty where they have none. */
+export const ansibleHostIn = (variables: Variables): string =>
+  pythonString((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
+
+/** Names whose `ansible_host` is a template or encrypted, which only Ansible can resolve. */
+export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
+  [...hosts].flatMap(([name, host]) =>
+    addressTexts(host).some((address) => /\{[{%]|^!vault/.test(address)) ? [name] : [],
+  );
+
+const addressTexts = (host: ResolvedHost): string[] =>
+  ["ansible_host", "ansible_ssh_host"].flatMap((key) => variableOf(host, key)?.text ?? []);
+
+const variableText = (host: ResolvedHost, key: string, formerly: string): string | undefined =>
+  (variableOf(host, key) ?? variableOf(host, formerly))?.text;
+
+/** Ansible reads a value as a Python literal: `"'10.0.0.1'"` still has a pair of quotes after the shell-like split. */
+export function pythonString(text: string): string {
+  return /^\s*(["'])(.*)\1\s*(?:#.*)?$/.exec(text)?.[2] ?? text;
+}

@@ -1,0 +1,105 @@
+/** A host leaves only `[etcd]`, or every group but those of the roles that it keeps. */
+import { Refusal } from "../../text/refusal.ts";
+import { differentKey } from "./compare.ts";
+import { groupWithDescendants } from "./first.ts";
+import { declarationsOfName } from "./host-names.ts";
+import type { Inventory, Variables } from "./inventory.ts";
+import type { ResolvedHost, ResolvedInventory } from "./resolve.ts";
+
+interface ReadInventory {
+  readonly inventory: Pick<Inventory, "hosts">;
+  readonly resolved: ResolvedInventory;
+}
+
+/** Groups that give a host another role in openshift-ansible. */
+const otherRoles = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
+
+/** The groups whose lines say no more than that a host is in `[etcd]`. */
+export function groupsOfEtcdAlone(resolved: ResolvedInventory): Set<string> {
+  const shared = new Set(otherRoles.flatMap((group) => groupWithDescendants(resolved, group)));
+  return new Set(groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !shared.has(group)));
+}
+
+/** The groups besides that have lines of this name. */
+export const groupsBesideEtcd = ({ inventory, resolved }: ReadInventory, name: string): string[] => {
+  const own = groupsOfEtcdAlone(resolved);
+  return declarationsOfName(inventory, name).flatMap(({ group }) => (own.has(group) ? [] : [group]));
+};
+
+/**
+ * The name is out of `[etcd]`, and has its other groups and its own variables as before.
+ * @throws Refusal that says what to write apart
+ */
+export function proveLeftEtcd(before: ReadInventory, after: ResolvedInventory, name: string): void {
+  const [was, now] = [before.resolved.hosts.get(name), after.hosts.get(name)];
+  const refuse = (why: string): never => {
+    throw new Refusal("group-shared", `${name} is to leave [etcd] alone, and ${why}`, { about: name });
+  };
+  const others = groupsBesideEtcd(before, name);
+  if (now?.groups.includes("etcd") === true) {
+    const through = others.filter((group) => groupWithDescendants(after, "etcd").includes(group));
+    refuse(`[etcd] has it through [${through.join("], [")}]: list the hosts of [etcd] one by one instead`);
+  }
+  const kept = [
+    ...others.filter((group) => group !== "ungrouped"),
+    ...otherRoles.filter((group) => was?.groups.includes(group)),
+  ];
+  const lost = kept.find((group) => now?.groups.includes(group) !== true);
+  if (lost !== undefined) refuse(`would leave [${lost}] too, since both share its line: write them apart`);
+  const key = was && now && differentKey(was.own, now.own);
+  if (key !== undefined)
+    refuse(`only its line there sets ${key}: move that to one of its other lines, or to host_vars`);
+}
+
+/** The group of a role that a retired master or node can keep. */
+export type KeptGroup = "etcd" | "lb";
+
+/** `[etcd] and [lb]` */
+export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
+
+/** The groups whose lines a host keeps: these, those below them, and those that it is in by that anyway. */
+export function groupsKeptWith(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
+  const above = new Set<string>(kept);
+  for (const group of above) for (const parent of resolved.groups.get(group)?.parents ?? []) above.add(parent);
+  const below = kept.flatMap((group) => groupWithDescendants(resolved, group));
+  return new Set(kept.length === 0 ? [] : ["ungrouped", ...above, ...below]);
+}
+
+/** Whether a variable of the host's own lines matters to the role. */
+const isNeededBy: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
+  etcd: (key) => !/^(?:openshift_node_|openshift_kubelet_|openshift_schedulable$|glusterfs_)/.test(key),
+  lb: (key) => /^(?:ansible_|(?:r_)?openshift_loadbalancer_|openshift_(?:public_)?(?:ip|hostname)$)/.test(key),
+};
+
+/** Its own variables for these roles, and how its groups have Ansible log in to it. */
+const neededVariables = ({ own, inherited }: ResolvedHost, kept: readonly KeptGroup[]): Variables =>
+  new Map([
+    ...[...inherited].filter(([key]) => key.startsWith("ansible_")),
+    ...[...own].filter(([key]) => kept.some((group) => isNeededBy[group](key))),
+  ]);
+
+/**
+ * The name is in these groups as before, with what it needs there, and has no other role.
+ * @throws Refusal that says what to write apart
+ */
+export function verifyKeptGroups(
+  before: ResolvedInventory,
+  after: ResolvedInventory,
+  name: string,
+  kept: readonly KeptGroup[],
+): void {
+  const [was, now] = [before.hosts.get(name), after.hosts.get(name)];
+  const where = formatGroups(kept);
+  const refusal = (why: string): Refusal =>
+    new Refusal("group-shared", `${name} is to stay in ${where} alone, and ${why}`, { about: name });
+  const lost = kept.filter((group) => now?.groups.includes(group) !== true);
+  if (was === undefined || now === undefined || lost.length > 0)
+    throw refusal(`would leave ${formatGroups(lost)} too, since another group shares its line: write them apart`);
+  const role = [...otherRoles, "etcd"].find(
+    (group) => now.groups.includes(group) && !kept.some((own) => own === group),
+  );
+  if (role !== undefined)
+    throw refusal(`its line there puts it into [${role}] too: list the hosts of ${where} and of [${role}] apart`);
+  const key = differentKey(neededVariables(was, kept), neededVariables(now, kept));
+  if (key !== undefined) throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${where}`);
+}

@@ -1,0 +1,316 @@
+/**
+ * What an inventory means to Ansible: every host with all its groups and its merged variables. Variables: `all`, then
+ * the other groups by depth, `ansible_group_priority` and name, then their `group_vars` in that order, then the host's
+ * own, then its `host_vars`; the last wins.
+ */
+import { Refusal } from "../../text/refusal.ts";
+import {
+  type GroupChild,
+  type Inventory,
+  type VariableValue,
+  type Variables,
+  type VariablesBeside,
+  nothingBeside,
+} from "./inventory.ts";
+
+export interface ResolvedGroup {
+  /** Its own in file order, then those of its children. */
+  readonly hosts: readonly string[];
+  readonly children: readonly string[];
+  readonly parents: readonly string[];
+  readonly variables: Variables;
+  readonly priority: number;
+}
+
+export interface ResolvedHost {
+  /** Sorted, `all` included. */
+  readonly groups: readonly string[];
+  /** Set on its own lines. */
+  readonly own: Variables;
+  /** Merged from its groups; the same object for hosts of the same groups. */
+  readonly inherited: Variables;
+  /** What Ansible itself says of it, or else its `host_vars`. */
+  readonly beside: Variables;
+}
+
+export interface ResolvedInventory {
+  readonly hosts: ReadonlyMap<string, ResolvedHost>;
+  readonly groups: ReadonlyMap<string, ResolvedGroup>;
+}
+
+export const variableOf = ({ beside, own, inherited }: ResolvedHost, key: string): VariableValue | undefined =>
+  beside.get(key) ?? own.get(key) ?? inherited.get(key);
+
+/**
+ * What several files, in the order in which Ansible reads them, mean together.
+ * @throws Refusal naming the line of a child or `:vars` section whose group is nowhere declared, or of a cycle, and a
+ *   group whose priority is no number.
+ */
+export function resolveInventory(
+  files: readonly Inventory[],
+  beside: VariablesBeside = nothingBeside,
+): ResolvedInventory {
+  const graph = graphOf(files);
+  const ownVariables = ownVariablesOf(files, graph);
+  const direct = directMembersOf(files, graph);
+  const groups = new Map(
+    [...graph.parents.keys()].map((name) => [
+      name,
+      resolveGroup(name, graph, direct.ofGroup, ownVariables.groups.get(name)),
+    ]),
+  );
+  const ofGroups = new Map<string, Pick<ResolvedHost, "groups" | "inherited">>();
+  const hosts = new Map<string, ResolvedHost>();
+  for (const [name, memberOf] of direct.ofHost) {
+    const key = memberOf.length === 1 ? (memberOf[0] ?? "") : memberOf.toSorted().join("\n");
+    const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups, beside);
+    ofGroups.set(key, shared);
+    hosts.set(name, {
+      ...shared,
+      own: ownVariables.hosts.get(name) ?? NONE,
+      beside: beside.byAnsible?.get(name) ?? beside.hosts.get(name) ?? NONE,
+    });
+  }
+  return { hosts, groups };
+}
+
+const NONE: Variables = new Map();
+
+/** Parents and children of every group, in Ansible's order, and how far below `all` each is at most. */
+interface GroupGraph {
+  readonly parents: ReadonlyMap<string, readonly string[]>;
+  readonly children: ReadonlyMap<string, readonly string[]>;
+  readonly depth: ReadonlyMap<string, number>;
+  /** Each group with all its ancestors. */
+  readonly above: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+function graphOf(files: readonly Inventory[]): GroupGraph {
+  const parents = new Map<string, string[]>([
+    ["all", []],
+    ["ungrouped", ["all"]],
+  ]);
+  const children = new Map<string, string[]>([["all", ["ungrouped"]]]);
+  const add = (parent: string, child: string): void => {
+    const [above, below] = [listIn(parents, child), listIn(children, parent)];
+    if (!above.includes(parent)) above.push(parent);
+    if (!below.includes(child)) below.push(child);
+  };
+  const lines = new Map<string, number>();
+  for (const file of files) {
+    for (const { group, line } of file.varsOf) refuseUndeclared(file, parents, group, line);
+    for (const { child, line } of file.children) refuseUndeclared(file, parents, child, line);
+    const edges = inOrder(file, parents);
+    for (const group of file.known.keys()) listIn(parents, group);
+    for (const { group, child, line } of edges) {
+      lines.set(child, line);
+      add(group, child);
+    }
+  }
+  for (const [group, above] of parents) if (group !== "all" && above.length === 0) add("all", group);
+  const above = ancestorsOf(parents, lines);
+  return { parents, children, above, depth: depthsOf(parents) };
+}
+
+const listIn = <K>(map: Map<K, string[]>, key: K): string[] => {
+  const list = map.get(key) ?? [];
+  map.set(key, list);
+  return list;
+};
+
+function refuseUndeclared({ declared }: Inventory, earlier: GroupGraph["parents"], group: string, line: number): void {
+  if (declared.has(group) || earlier.has(group)) return;
+  throw new Refusal(
+    "group-undeclared",
+    `inventory line ${line} speaks of group ${group}, which is nowhere declared; mend it, then try again`,
+    { about: group },
+  );
+}
+
+/** A child that is named before its group is known joins its parent when it is declared. */
+function inOrder({ children, known, declared }: Inventory, earlier: GroupGraph["parents"]): GroupChild[] {
+  const when = ({ child, at }: GroupChild): number =>
+    earlier.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
+  return children.toSorted((a, b) => when(a) - when(b));
+}
+
+function ancestorsOf(parents: GroupGraph["parents"], lines: ReadonlyMap<string, number>): Map<string, Set<string>> {
+  const ancestors = new Map<string, Set<string>>();
+  const path = new Set<string>();
+  const visit = (group: string): Set<string> => {
+    const known = ancestors.get(group);
+    if (known) return known;
+    if (path.has(group))
+      throw new Refusal(
+        "group-cycle",
+        `inventory line ${lines.get(group) ?? 1} makes group ${group} its own descendant; break that cycle first`,
+        { about: group },
+      );
+    path.add(group);
+    const all = new Set([group, ...(parents.get(group) ?? []).flatMap((parent) => [...visit(parent)])]);
+    path.delete(group);
+    ancestors.set(group, all);
+    return all;
+  };
+  for (const group of parents.keys()) visit(group);
+  return ancestors;
+}
+
+function depthsOf(parents: GroupGraph["parents"]): Map<string, number> {
+  const depth = new Map<string, number>();
+  const visit = (group: string): number => {
+    const known = depth.get(group);
+    if (known !== undefined) return known;
+    const at = Math.max(-1, ...(parents.get(group) ?? []).map(visit)) + 1;
+    depth.set(group, at);
+    return at;
+  };
+  for (const group of parents.keys()) visit(group);
+  return depth;
+}
+
+interface OwnVariables {
+  readonly hosts: ReadonlyMap<string, Variables>;
+  readonly groups: ReadonlyMap<string, Map<string, VariableValue>>;
+}
+
+/** Variables set directly on hosts and groups. A host's line sets a group's, if a group of that name is known. */
+function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): OwnVariables {
+  const hosts = new Map<string, Variables>();
+  const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));
+  const earlier = new Set(["all", "ungrouped"]);
+  for (const { hosts: declarations, known, variables } of files) {
+    for (const { name, at, variables: set, port } of declarations) {
+      const isGroup = earlier.has(name) || (known.get(name) ?? Infinity) < at;
+      const group = isGroup ? groups.get(name) : undefined;
+      const before = hosts.get(name) ?? (port === undefined || port === "0" ? NONE : portOnly(port));
+      hosts.set(name, group ? before : mergeVariables(before, set));
+      for (const [key, value] of group ? set : NONE) setVariable(group, key, value);
+    }
+    for (const { group, key, value } of variables) setVariable(groups.get(group), key, value);
+    for (const group of known.keys()) earlier.add(group);
+  }
+  return { hosts, groups };
+}
+
+/** Nothing is copied for a host with variables on one line only, as most are. */
+function mergeVariables(before: Variables, after: Variables): Variables {
+  if (before.size === 0) return after;
+  if (after.size === 0) return before;
+  const both = new Map(before);
+  for (const [key, value] of after) setVariable(both, key, value);
+  return both;
+}
+
+function setVariable(variables: Map<string, VariableValue> | undefined, key: string, value: VariableValue): void {
+  const over = variables?.get(key);
+  variables?.set(key, over !== undefined && isMapping(over) && isMapping(value) ? { ...value, over } : value);
+}
+
+const isMapping = ({ text }: VariableValue): boolean => /^\s*\{/.test(text);
+/** The port of the line that names a host first. */
+const portOnly = (port: string): Variables => new Map([["ansible_port", { form: "ini", text: port }]]);
+
+interface DirectMembers {
+  readonly ofHost: ReadonlyMap<string, readonly string[]>;
+  readonly ofGroup: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Who is declared in which group; a host that is in a group is not in `ungrouped`. */
+function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): DirectMembers {
+  const ofHost = new Map<string, string[]>();
+  for (const { name, group } of files.flatMap(({ hosts }) => hosts)) {
+    const groups = listIn(ofHost, name);
+    if (!groups.includes(group)) groups.push(group);
+  }
+  const real = new Set(
+    [...above].flatMap(([group, all]) =>
+      [...all].some((ancestor) => ancestor !== "all" && ancestor !== "ungrouped") ? [group] : [],
+    ),
+  );
+  for (const [name, groups] of ofHost) {
+    if (groups.some((group) => real.has(group))) {
+      if (!groups.includes("ungrouped")) continue;
+      ofHost.set(
+        name,
+        groups.filter((group) => group !== "ungrouped"),
+      );
+    } else if (!groups.includes("ungrouped")) {
+      if (above.has(name))
+        throw new Refusal(
+          "host-named-as-group",
+          `the inventory's host ${name} is in no group and a group has its name; rename one of the two`,
+          { about: name },
+        );
+      groups.push("ungrouped");
+    }
+  }
+  const ofGroup = new Map<string, string[]>();
+  const there = new Map<string, Set<string>>();
+  const join = (group: string, name: string): void => {
+    const names = there.get(group) ?? new Set<string>();
+    there.set(group, names);
+    if (!names.has(name) && ofHost.get(name)?.includes(group) === true) listIn(ofGroup, group).push(name);
+    names.add(name);
+  };
+  for (const { name, group } of files.flatMap(({ hosts }) => hosts)) join(group, name);
+  for (const name of ofHost.keys()) join("ungrouped", name);
+  return { ofHost, ofGroup };
+}
+
+const PRIORITY = "ansible_group_priority";
+
+function resolveGroup(
+  name: string,
+  { parents, children }: GroupGraph,
+  direct: DirectMembers["ofGroup"],
+  variables: ReadonlyMap<string, VariableValue> = NONE,
+): ResolvedGroup {
+  const order = [name];
+  const visited = new Set(order);
+  for (const each of order)
+    for (const child of children.get(each) ?? []) {
+      if (!visited.has(child)) order.push(child);
+      visited.add(child);
+    }
+  return {
+    hosts: [...new Set(order.flatMap((each) => direct.get(each) ?? []))],
+    children: children.get(name) ?? [],
+    parents: parents.get(name) ?? [],
+    variables: new Map([...variables].filter(([key]) => key !== PRIORITY)),
+    priority: priorityOf(name, variables.get(PRIORITY)),
+  };
+}
+
+function priorityOf(group: string, value: VariableValue | undefined): number {
+  if (value === undefined) return 1;
+  const digits = /^\s*(["']?)([+-]?\d+)\1\s*(?:#.*)?$/.exec(value.text)?.[2];
+  if (digits === undefined)
+    throw new Refusal(
+      "group-priority",
+      `${PRIORITY} of the inventory's group ${group} is no number; mend it, then try again`,
+      { about: group },
+    );
+  return Number(digits);
+}
+
+function inheritFromGroups(
+  direct: readonly string[],
+  { above, depth }: GroupGraph,
+  groups: ReadonlyMap<string, ResolvedGroup>,
+  beside: VariablesBeside,
+): Pick<ResolvedHost, "groups" | "inherited"> {
+  const names = [...new Set(["all", ...direct.flatMap((group) => [...(above.get(group) ?? [])])])];
+  const rank = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];
+  const ordered = names.toSorted((a, b) => {
+    const [[depthA, priorityA], [depthB, priorityB]] = [rank(a), rank(b)];
+    return depthA - depthB || priorityA - priorityB || (a < b ? -1 : 1);
+  });
+  return {
+    groups: names.toSorted(),
+    inherited: new Map([
+      ...ordered.flatMap((name) => [...(groups.get(name)?.variables ?? [])]),
+      ...ordered.flatMap((name) => [...(beside.groups.get(name) ?? [])]),
+    ]),
+  };
+}

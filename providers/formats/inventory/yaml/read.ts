@@ -1,0 +1,284 @@
+import {
+  type Document,
+  isCollection,
+  isMap,
+  isNode,
+  isScalar,
+  LineCounter,
+  type Node,
+  type Pair,
+  parseDocument,
+  type Scalar,
+  visit,
+} from "yaml";
+import { type HostPattern, readHostPattern } from "../model/host-pattern.ts";
+import {
+  type HostDeclaration,
+  type GroupChild,
+  type Inventory,
+  type Variables,
+  refuseLine,
+} from "../model/inventory.ts";
+import { usedVariableNames } from "../variables.ts";
+import { pairsOfMapping, resolveAlias, spellOnOneLine, type MappingPair, type OnRepeatedKey } from "./values.ts";
+
+/** A pair of a `hosts:` mapping: the host's (or range's) key with its variables, and its place in the text. */
+export interface HostPair extends HostPattern {
+  readonly group: string;
+  /** 1-based line of the key. */
+  readonly line: number;
+  readonly when: number;
+  readonly variables: Variables;
+  /** Offsets: the key's start, quotes included, and the end of the pair without trailing space or comment. */
+  readonly start: number;
+  readonly lastContent: number;
+  /** Where the pattern stands as it reads; undefined when the key has escapes or is `hosts: name`. */
+  readonly patternAt: number | undefined;
+  /** The mapping it is written in: `hosts: name` has none. */
+  readonly written: MappingPair | undefined;
+}
+
+/** What a YAML inventory declares. */
+export interface YamlInventory {
+  readonly text: string;
+  readonly document: Document.Parsed;
+  readonly pairs: readonly HostPair[];
+  readonly inventory: Inventory;
+}
+
+interface ParsedYaml {
+  readonly text: string;
+  readonly document: Document.Parsed;
+  readonly lineAt: (offset: number) => number;
+  /** Collects the lines that set a variable a second time. */
+  readonly repeated: Set<number>;
+}
+
+interface YamlReading extends ParsedYaml {
+  readonly pairs: HostPair[];
+  readonly known: Map<string, number>;
+  readonly children: GroupChild[];
+  readonly variables: Inventory["variables"][number][];
+  count: number;
+}
+
+/**
+ * Reads a YAML inventory as Ansible's `yaml` inventory plugin does (YAML 1.1): every top key is a group, with `hosts`,
+ * `children` and `vars`.
+ * @throws Refusal naming the line that is no YAML, no group, or encrypted.
+ */
+export function readYamlPairs(text: string): YamlInventory {
+  const reading: YamlReading = {
+    ...parseAsAnsible(text),
+    pairs: [],
+    known: new Map(),
+    children: [],
+    variables: [],
+    count: 0,
+  };
+  const { document } = reading;
+  for (const { name, value, line } of readMappingEntries(reading, document.contents, 1, "the inventory")) {
+    if (name === "plugin")
+      refuseLine(
+        "inventory-plugin",
+        line,
+        "configures an inventory plugin, so the hosts are listed elsewhere",
+        "edit them there",
+      );
+    readGroup(reading, name, value, line, []);
+  }
+  const { pairs, known, children, variables } = reading;
+  const hosts = pairs.flatMap(declarationsOf);
+  return {
+    text,
+    document,
+    pairs,
+    inventory: { hosts, known, declared: known, children, variables, varsOf: [], repeated: [...reading.repeated] },
+  };
+}
+
+/** The variables that are used here, of a file in `host_vars` or `group_vars`. @throws Refusal naming the line */
+export function readVariableFile(text: string): { variables: Variables; repeated: readonly number[] } {
+  // it is never edited, so its line ends need not be kept
+  const parsed = parseAsAnsible(text.replace(/\r\n?/g, "\n"));
+  const { contents } = parsed.document;
+  const line = parsed.lineAt(contents?.range[0] ?? 0);
+  const variables = readVariables(parsed, contents, line, "variables", usedVariableNames);
+  return { variables, repeated: [...parsed.repeated] };
+}
+
+function parseAsAnsible(text: string): ParsedYaml {
+  if (text.startsWith("$ANSIBLE_VAULT"))
+    refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
+  // a lone CR ends a line for Ansible but not for this library, so a comment would swallow the rest
+  const lone = /\r(?!\n)/.exec(text);
+  if (lone !== null)
+    refuseLine(
+      "inventory-line",
+      text.slice(0, lone.index).split("\n").length,
+      "has U+000D alone for the end of a line",
+      "save the file with line feeds",
+    );
+  const lines = new LineCounter();
+  const document = parseDocument(text, { version: "1.1", lineCounter: lines, logLevel: "error", uniqueKeys: false });
+  const [error] = document.errors;
+  if (error)
+    refuseLine("inventory-line", error.linePos?.[0].line ?? 1, `is no YAML: ${error.message.split("\n")[0] ?? ""}`);
+  return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
+}
+
+function declarationsOf({ group, line, when, names, variables, port }: HostPair): HostDeclaration[] {
+  return names.map((name) => ({ group, name, line, at: when, variables, port }));
+}
+
+function readGroup(reading: YamlReading, group: string, node: unknown, line: number, path: readonly string[]): void {
+  if (path.includes(group)) refuseLine("inventory-line", line, `makes group ${group} its own descendant`);
+  if (!reading.known.has(group)) reading.known.set(group, reading.count++);
+  for (const part of readMappingEntries(reading, node, line, `group ${group}`)) {
+    if (part.name === "hosts") readHosts(reading, group, part.value, part.line);
+    if (part.name === "vars")
+      for (const [key, value] of readVariables(reading, part.value, part.line, `variables of ${group}`))
+        reading.variables.push({ group, key, value });
+    if (part.name !== "children") continue;
+    for (const child of readNames(reading, part.value, part.line, `children of ${group}`)) {
+      readGroup(reading, child.name, child.value, child.line, [...path, group]);
+      reading.children.push({ group, child: child.name, line: child.line, at: reading.count++ });
+    }
+  }
+}
+
+function readHosts(reading: YamlReading, group: string, node: unknown, at: number): void {
+  const { text, document } = reading;
+  for (const { name, value, line, written } of readNames(reading, node, at, `hosts of ${group}`)) {
+    const key = written?.key ?? resolveAlias(document, node);
+    const start = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
+    const parsed = readPairPattern(name, line);
+    const quotes = text.startsWith(name, start) ? 0 : text.startsWith(name, start + 1) ? 1 : undefined;
+    reading.pairs.push({
+      ...parsed,
+      group,
+      line,
+      when: reading.count++,
+      variables: readVariables(reading, value, line, "a host's variables"),
+      start,
+      // a name that an alias brings stands elsewhere, for others too
+      lastContent: written
+        ? lastContentOf(text, written)
+        : key === node && isScalar(key)
+          ? (key.range?.[1] ?? 0)
+          : start,
+      patternAt: written && quotes !== undefined ? start + quotes + parsed.at : undefined,
+      written,
+    });
+  }
+}
+
+function readPairPattern(key: string, line: number): HostPattern {
+  try {
+    return readHostPattern(key);
+  } catch (error) {
+    if (error instanceof RangeError) refuseLine("inventory-line", line, `cannot be understood: ${error.message}`);
+    throw error;
+  }
+}
+
+interface YamlEntry {
+  readonly name: string;
+  readonly value: unknown;
+  readonly line: number;
+  readonly written?: MappingPair;
+}
+
+/** The entries of a mapping; a single name stands for one without a value. */
+function readNames(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
+  const only = resolveAlias(reading.document, node);
+  if (isScalar(only) && typeof only.value === "string")
+    return [{ name: only.value, value: undefined, line: reading.lineAt(only.range?.[0] ?? 0) }];
+  return readMappingEntries(reading, node, line, what);
+}
+
+/** The pairs of a mapping, none for an empty one. */
+function readMappingEntries(reading: YamlReading, node: unknown, line: number, what: string): YamlEntry[] {
+  const { document, lineAt } = reading;
+  return readMapping(document, node, line, what, refuseRepeatedKey).map((each) => {
+    const { key, value } = each;
+    const keyLine = lineAt(key.range?.[0] ?? 0);
+    if (typeof key.value !== "string" || key.value === "")
+      refuseLine("inventory-line", keyLine, `has a key in ${what} that is no plain name`);
+    return { name: key.value, value, line: keyLine, written: each };
+  });
+}
+
+/** A host or group that stands twice cannot be edited: taking out the last would bring the first to life. */
+function refuseRepeatedKey({ value }: Scalar): never {
+  throw new SyntaxError(`the key ${String(value)} twice`);
+}
+
+function readMapping(
+  document: Document,
+  node: unknown,
+  line: number,
+  what: string,
+  onRepeated: OnRepeatedKey,
+): MappingPair[] {
+  const map = resolveAlias(document, node);
+  if (!isNode(map) || (isScalar(map) && map.value === null) || (isCollection(map) && map.items.length === 0)) return [];
+  if (!isMap(map)) return refuseLine("inventory-line", line, `gives ${what} as something other than a mapping`);
+  return orRefuseLine(line, `has in ${what}`, () => pairsOfMapping(document, map, onRepeated));
+}
+
+function orRefuseLine<T>(line: number, what: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof SyntaxError) refuseLine("inventory-line", line, `${what} ${error.message}`);
+    throw error;
+  }
+}
+
+const NONE: Variables = new Map();
+
+/** With what aliases and `<<` bring. */
+function readVariables(
+  { document, lineAt, repeated }: ParsedYaml,
+  node: unknown,
+  line: number,
+  what: string,
+  only?: ReadonlySet<string>,
+): Variables {
+  const onRepeated: OnRepeatedKey = (key) => void repeated.add(lineAt(key.range?.[0] ?? 0));
+  const pairs = readMapping(document, node, line, what, onRepeated).filter(
+    ({ key }) => only?.has(keyText(key)) ?? true,
+  );
+  if (pairs.length === 0) return NONE;
+  return orRefuseLine(
+    line,
+    `has in ${what}`,
+    () =>
+      new Map(
+        pairs.map(({ key, value }) => [
+          keyText(key),
+          { form: "yaml", text: spellOnOneLine(document, value, onRepeated) },
+        ]),
+      ),
+  );
+}
+
+const keyText = ({ value, source }: Scalar): string => (typeof value === "string" ? value : (source ?? ""));
+
+/** The range of a block mapping may include the comments below it, so its end is that of its last value. */
+function lastContentOf(text: string, { pair }: MappingPair): number {
+  const leaves = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
+  const end = Math.max(...leaves.map((node) => node.range?.[1] ?? 0));
+  const content = text.slice(0, end).trimEnd().length;
+  const colon = /^[ \t]*:/.exec(text.slice(content, content + 80));
+  return colon && !isCollection(pair.value) ? content + colon[0].length : content;
+}
+
+/** Every node of a pair, its key's included. */
+export function nodesOfPair(pair: Pair): Node[] {
+  const nodes: Node[] = [];
+  for (const part of [pair.key, pair.value])
+    if (isNode(part)) visit(part, { Node: (_, node) => void nodes.push(node) });
+  return nodes;
+}

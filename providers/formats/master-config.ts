@@ -1,0 +1,299 @@
+/**
+ * `/etc/origin/master/master-config.yaml` of a surviving master: takes the leaving host out of `etcdClientInfo.urls`
+ * or puts a joining one in, and sets `kubernetesMasterConfig.masterCount`. The `yaml` package says where things stand;
+ * the text itself is spliced, so that comments, quoting and line ends elsewhere stay byte for byte. NO_PROXY of
+ * master.env is here as well.
+ */
+import {
+  type CST,
+  type Node,
+  type Scalar,
+  type YAMLMap,
+  type YAMLSeq,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  parseAllDocuments,
+} from "yaml";
+import { type HostIdentity, isAddressOf } from "./addresses.ts";
+import { withRecentResults } from "./collections.ts";
+import { hostAndPort } from "./etcd/conf.ts";
+import { appendItem, dropItems, effectiveAssignment, itemsOf } from "./shell-assignments.ts";
+import type { RefusalCode } from "./text/refusal-codes.ts";
+import { Refusal } from "./text/refusal.ts";
+
+const URLS = "etcdClientInfo.urls";
+const COUNT = "kubernetesMasterConfig.masterCount";
+const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
+
+/** What was taken out or replaced: `value` is what stood there. */
+export interface DroppedSetting {
+  readonly path: string;
+  readonly value: string;
+}
+
+/** It stood among etcd's URLs, and so named a host. */
+export const isEtcdUrl = ({ path }: DroppedSetting): boolean => path === URLS;
+
+interface Edited<Dropped> {
+  readonly text: string;
+  readonly dropped: Dropped[];
+}
+
+/** A node with its place in the text: `[start, end of the value, end with its comment]`. */
+type Placed = Node & { range: [number, number, number] };
+
+interface ClientUrl {
+  readonly url: string;
+  readonly node: Placed & Scalar;
+}
+
+/**
+ * Takes every URL whose host is exactly the host's name or one of its addresses out of `etcdClientInfo.urls`, and sets
+ * `masterCount` where the key exists and differs.
+ * @param others names of the other hosts: a short name that one of them has too is nobody's
+ * @throws Refusal naming the line: not one YAML mapping, syntax errors, one of these keys twice, aliases and merge keys
+ *   on the way, an anchored URL, no URL left, a layout that cannot be cut safely.
+ */
+export function dropMaster(
+  yaml: string,
+  host: HostIdentity,
+  masterCount: number,
+  others: readonly string[] = [],
+): Edited<DroppedSetting> {
+  if (!Number.isInteger(masterCount) || masterCount < 1)
+    throw new Refusal("master-count-impossible", `${COUNT} cannot become ${masterCount}`);
+  const urls = dropUrls(yaml, host, others);
+  const text = withMasterCount(urls.text, masterCount);
+  const count = text === urls.text ? [] : [{ path: COUNT, value: String(masterCountOf(urls.text)) }];
+  return { text, dropped: [...urls.dropped, ...count] };
+}
+
+/** Sets `masterCount` where the key exists and differs. @throws Refusal as `dropMaster` does */
+export function withMasterCount(yaml: string, masterCount: number): string {
+  const count = countNode(yaml);
+  if (count === undefined || count.value === masterCount) return yaml;
+  const [start, end] = count.node.range;
+  const quote = /^["']/.exec(yaml.slice(start, end))?.[0] ?? "";
+  return `${yaml.slice(0, start)}${quote}${masterCount}${quote}${yaml.slice(end)}`;
+}
+
+/** Adds a URL behind the last of `etcdClientInfo.urls`, written like that one. @throws Refusal as `dropMaster` does */
+export function addClientUrl(yaml: string, url: string): string {
+  const sequence = urlSequence(yaml);
+  const last = urlsOf(yaml, sequence).at(-1);
+  if (sequence === undefined || last === undefined) return yaml;
+  const [start, end] = last.node.range;
+  const isPlain = last.node.type === "PLAIN" && !(sequence.flow === true && url.includes("["));
+  const quote = isPlain ? "" : last.node.type === "QUOTE_SINGLE" ? "'" : '"';
+  const item = quote + url + quote;
+  if (sequence.flow === true) return `${yaml.slice(0, end)}, ${item}${yaml.slice(end)}`;
+  const [lineStart] = blockCut(yaml, sequence, sequence.items.length - 1, last.node);
+  const indent = /^[ \t]*/.exec(yaml.slice(lineStart, start))?.[0] ?? "";
+  const lineEnd = end + yaml.slice(end).search(/\r?\n|$/);
+  return `${yaml.slice(0, lineEnd)}${yaml.includes("\r\n") ? "\r\n" : "\n"}${indent}- ${item}${yaml.slice(lineEnd)}`;
+}
+
+/** The URLs of `etcdClientInfo.urls`, none when the key is absent. @throws Refusal as `dropMaster` does. */
+export function clientUrls(yaml: string): string[] {
+  return urlsOf(yaml, urlSequence(yaml)).map(({ url }) => url);
+}
+
+/** `kubernetesMasterConfig.masterCount`, undefined when the key is absent. @throws Refusal as `dropMaster` does. */
+export function masterCountOf(yaml: string): number | undefined {
+  return countNode(yaml)?.value;
+}
+
+/**
+ * Takes the items that are exactly the host's name or one of its addresses out of NO_PROXY and no_proxy of a file that
+ * a shell sources (master.env). The value may become empty. @throws Refusal when a line cannot be edited safely.
+ */
+export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: string; value: string }> {
+  let text = env;
+  const dropped = NO_PROXY_KEYS.flatMap((key) => {
+    if (followsTheOther(text, key)) return [];
+    const assignment = effectiveAssignment(text, key);
+    if (assignment === undefined) return [];
+    const after = dropItems(text, assignment, (item) => isAddressOf(host, item));
+    text = after.text;
+    return after.dropped.map((value) => ({ key, value }));
+  });
+  return { text, dropped };
+}
+
+/** Adds to NO_PROXY and no_proxy what `lacking` gives for the items they have. @throws Refusal as `dropNoProxy` does */
+export const addNoProxy = (
+  env: string,
+  lacking: (items: readonly string[], key: string) => readonly string[],
+): string =>
+  NO_PROXY_KEYS.reduce((text, key) => {
+    const assignment = followsTheOther(text, key) ? undefined : effectiveAssignment(text, key);
+    const items = assignment === undefined ? [] : lacking(itemsOf(assignment.value), key);
+    return assignment === undefined || items.length === 0 ? text : appendItem(text, assignment, items.join(","));
+  }, env);
+
+/**
+ * The items of NO_PROXY or no_proxy; those of the other spelling if the key is not set or refers to it.
+ * @throws Refusal as `dropNoProxy` does
+ */
+export function noProxyList(env: string, key: string): string[] {
+  for (const each of new Set([key, ...NO_PROXY_KEYS])) {
+    const assignment = followsTheOther(env, each) ? undefined : effectiveAssignment(env, each);
+    if (assignment !== undefined) return itemsOf(assignment.value);
+  }
+  return [];
+}
+
+/** `no_proxy=$NO_PROXY`, or the other way round. */
+function followsTheOther(env: string, key: string): boolean {
+  const last = env.split(/\r?\n/).findLast((line) => new RegExp(`^\\s*(?:export\\s+)?${key}=`).test(line)) ?? "";
+  const other = key === "NO_PROXY" ? "no_proxy" : "NO_PROXY";
+  return new RegExp(`=(["]?)\\$(?:${other}|\\{${other}\\})\\1\\s*(?:#.*)?$`).test(last);
+}
+
+/** One URL at a time, each place found anew in the text that the cut before it left. */
+function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): Edited<DroppedSetting> {
+  const sequence = urlSequence(yaml);
+  const urls = urlsOf(yaml, sequence);
+  const index = urls.findIndex(({ url }) => urlNamesHost(host, hostAndPort(url)?.host ?? "", urls, others));
+  const leaving = urls[index];
+  if (sequence === undefined || leaving === undefined) return { text: yaml, dropped: [] };
+  const { url, node } = leaving;
+  const where = `line ${lineNumberAt(yaml, node.range[0])}`;
+  if (urls.length === 1)
+    throw new Refusal("last-url", `refusing to leave ${URLS} empty: ${url} is the only URL left`).at(where);
+  if (node.anchor !== undefined || node.tag !== undefined) {
+    throw new Refusal(
+      "url-anchored",
+      `${URLS} puts an anchor or tag before ${url}, which other lines may refer to; write it plainly`,
+    ).at(where);
+  }
+  const [start, end] = sequence.flow === true ? flowCut(yaml, urls, index) : blockCut(yaml, sequence, index, node);
+  const rest = dropUrls(yaml.slice(0, start) + yaml.slice(end), host, others);
+  return { text: rest.text, dropped: [{ path: URLS, value: url }, ...rest.dropped] };
+}
+
+/** By its name or an address; by its short name where no other host and no other URL's host begins alike. */
+function urlNamesHost(
+  host: HostIdentity,
+  named: string,
+  urls: readonly ClientUrl[],
+  others: readonly string[],
+): boolean {
+  if (isAddressOf(host, named)) return true;
+  const short = shortOf(host.name);
+  const alike = urls.filter(({ url }) => shortOf(hostAndPort(url)?.host ?? "") === short);
+  return named.toLowerCase() === short && alike.length === 1 && !others.some((other) => shortOf(other) === short);
+}
+
+const shortOf = (name: string): string => name.toLowerCase().split(".")[0] ?? "";
+
+/** The lines of a `- url` item, with the comment behind it; comments on lines of their own stay. */
+function blockCut(yaml: string, sequence: YAMLSeq, index: number, { range }: Placed): [number, number] {
+  const { items } = sequence.srcToken as CST.BlockSequence;
+  const dashes = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
+  const dash = dashes[index]?.offset ?? range[0];
+  const lineStart = yaml.lastIndexOf("\n", dash - 1) + 1;
+  const lineEnd = yaml.indexOf("\n", range[1]);
+  if (dashes.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dash))) {
+    return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
+  }
+  const text = `${URLS} is laid out in a way that cannot be cut safely; put each URL on its own line`;
+  throw refusalAt(yaml, dash, "urls-beside-others", text);
+}
+
+/** An item of `[a, b]` with one comma; the whole line when nothing else stands on it. */
+function flowCut(yaml: string, urls: readonly ClientUrl[], index: number): [number, number] {
+  const [start, end] = urls[index]?.node.range ?? [0, 0];
+  const behind = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
+  if (behind !== undefined) return wholeLine(yaml, start, end + behind.length);
+  const before = urls[index - 1]?.node.range[1] ?? start;
+  if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(before, start))) return [before, end];
+  const text = `${URLS} has comments between its items; put each URL on its own "- url" line`;
+  throw refusalAt(yaml, start, "urls-with-comments", text);
+}
+
+function wholeLine(yaml: string, start: number, end: number): [number, number] {
+  const lineStart = yaml.lastIndexOf("\n", start - 1) + 1;
+  const rest = /^(?:#[^\n]*)?\r?\n/.exec(yaml.slice(end))?.[0];
+  const alone = lineStart > 0 && /^[ \t]*$/.test(yaml.slice(lineStart, start));
+  return alone && rest !== undefined ? [lineStart, end + rest.length] : [start, end];
+}
+
+function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
+  return (sequence?.items ?? []).map((item) => {
+    const node = item as Placed;
+    if (isScalar(node) && typeof node.value === "string" && !node.type?.startsWith("BLOCK"))
+      return { url: node.value, node };
+    const text = `${URLS} holds an item that is not a plain URL (an alias, or no text)`;
+    throw refusalAt(yaml, node.range[0], "url-not-plain", text);
+  });
+}
+
+function urlSequence(yaml: string): YAMLSeq | undefined {
+  const node = nodeAt(yaml, ["etcdClientInfo", "urls"]);
+  if (node === undefined || (isScalar(node) && node.value === null)) return undefined;
+  if (isSeq(node)) return node;
+  throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS} is not a list of URLs`);
+}
+
+function countNode(yaml: string): { value: number; node: Placed } | undefined {
+  const node = nodeAt(yaml, ["kubernetesMasterConfig", "masterCount"]);
+  if (node === undefined) return undefined;
+  // 3.11 does not read it any more, so one in quotes works as well
+  const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
+  if (value !== undefined) return { value, node };
+  throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT} is not a whole number`);
+}
+
+/** The node below two keys, undefined when one of them is absent or null. */
+function nodeAt(yaml: string, path: readonly [string, string]): Placed | undefined {
+  const parent = child(yaml, knownMappingOf(yaml), path[0]);
+  if (parent === undefined || (isScalar(parent) && parent.value === null)) return undefined;
+  if (isMap(parent)) return child(yaml, parent, path[1]);
+  throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
+}
+
+/** Refuses merge keys and aliases: OpenShift follows them, and a cut at their source would change other settings. */
+function child(yaml: string, map: YAMLMap, key: string): Placed | undefined {
+  const same = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
+  if (same.length > 1) {
+    const lines = same.map((item) => lineNumberAt(yaml, (item.key as Placed).range[0]));
+    throw new Refusal("key-twice", `${key} stands there twice, and the last one counts: take the other out`).at(
+      `line ${lines.join(" and line ")}`,
+    );
+  }
+  const node = map.get(key, true) as Placed | undefined;
+  const line = `line ${lineNumberAt(yaml, (node ?? (map as Placed & YAMLMap)).range[0])}`;
+  if (node === undefined && hasMergeKey(map))
+    throw new Refusal("key-merged", `${key} may come from a merge key (<<); write it out`).at(line);
+  if (isAlias(node)) throw new Refusal("key-aliased", `${key} is an alias (*${node.source}); write it out`).at(line);
+  return node;
+}
+
+function hasMergeKey(map: YAMLMap): boolean {
+  return map.items.some(({ key }) => isScalar(key) && key.source === "<<");
+}
+
+/** Every plan and check reads the same few files, before and after their edits; nobody changes what was parsed. */
+const knownMappingOf = withRecentResults(32, mappingOf);
+
+function mappingOf(yaml: string): YAMLMap {
+  // 3.11 takes the last of two equal keys: those that are not edited here are none of our business
+  const documents = [...parseAllDocuments(yaml, { keepSourceTokens: true, prettyErrors: false, uniqueKeys: false })];
+  const error = documents.flatMap((document) => document.errors)[0];
+  if (error !== undefined) throw refusalAt(yaml, error.pos[0], "yaml-invalid", `not valid YAML: ${error.message}`);
+  const [root] = documents.map((document) => document.contents);
+  if (documents.length > 1)
+    throw refusalAt(yaml, documents[1]?.range[0] ?? 0, "yaml-several", "more than one YAML document");
+  if (isMap(root)) return root;
+  throw new Refusal("yaml-no-mapping", "not a YAML mapping").at("line 1");
+}
+
+const refusalAt = (yaml: string, offset: number, code: RefusalCode, text: string): Refusal =>
+  new Refusal(code, text).at(`line ${lineNumberAt(yaml, offset)}`);
+
+function lineNumberAt(text: string, offset: number): number {
+  return text.slice(0, offset).split("\n").length;
+}

@@ -1,0 +1,304 @@
+/**
+ * Finds, in a file that a shell sources (etcd.conf, flanneld, master.env), the assignment of a key that takes effect —
+ * the last one — and takes items out of its comma-separated value. Every byte outside that value stays as it is.
+ * What cannot be read without running a shell (expansions, conditionals, values over several lines) is refused.
+ * A note that lacks its `#` is passed over, as the shell does after a warning.
+ */
+import { withRecentResults } from "./collections.ts";
+import { Refusal } from "./text/refusal.ts";
+
+/** A run of the value inside one kind of quotes. */
+interface Piece {
+  readonly quote: string;
+  readonly text: string;
+}
+
+/** The assignment that takes effect. */
+export interface Assignment {
+  readonly key: string;
+  /** 1-based line number. */
+  readonly line: number;
+  /** Offsets in the whole text of the value as written: with its quotes, without a trailing comment or line end. */
+  readonly start: number;
+  readonly end: number;
+  /** The value as the shell sees it, without quotes. */
+  readonly value: string;
+  readonly pieces: readonly Piece[];
+}
+
+/** A word of a line as written; `operator` is one of `;`, `&`, `|`, `(`, `)`, `<`, `>`. */
+interface Token {
+  readonly kind: "word" | "operator";
+  readonly raw: string;
+  readonly column: number;
+}
+
+/** One physical line, with what the lines before it left open. */
+interface ScannedLine {
+  readonly number: number;
+  readonly offset: number;
+  readonly tokens: readonly Token[];
+  /** The line without its comment and line end. */
+  readonly code: string;
+  /** It begins inside a quoted value, or continues the line before it. */
+  readonly carried: boolean;
+  /** What it leaves open: a quote, or `\` when it continues on the next line. */
+  readonly open: string;
+  /** Conditionals, loops, functions and here-documents around it. */
+  readonly depth: number;
+}
+
+const WORD = /(?:[^ \t'"\\;&|()<>]|'[^']*'|"(?:\\.|[^"\\])*"|\\.)+/y;
+const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"/g;
+const OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
+const CLOSERS = new Set(["fi", "done", "esac", "}"]);
+const LEADS_COMMAND = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
+/** bash's keywords, and its built-in commands that can change variables or what it does with later lines. */
+const SHELL_WORDS = new Set([
+  ...OPENERS,
+  ...CLOSERS,
+  ...LEADS_COMMAND,
+  ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
+  ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
+]);
+/** Behind such a line, an unknown word may be a function or an alias, or its failure may end the shell. */
+const CHANGES_COMMANDS =
+  /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
+
+/** The lines that the shell does not pass over. Planners read the same few files many times. */
+const commandLines = withRecentResults(64, (text): readonly ScannedLine[] => {
+  const lines = scanLines(text);
+  const notes = new Set(proseLines(lines).filter(isPassedOver));
+  return lines.filter((line) => !notes.has(line));
+});
+
+/**
+ * The last assignment of `key`, or undefined when no line assigns it.
+ * @throws Refusal naming line and key when the last line that could set it is not a plain `KEY=value`.
+ */
+export function effectiveAssignment(text: string, key: string): Assignment | undefined {
+  const last = commandLines(text).findLast((line) => concerns(line, key));
+  if (last === undefined) return undefined;
+  const reason = obstacle(last, key);
+  if (reason !== undefined) {
+    throw new Refusal(
+      "assignment-not-plain",
+      `cannot tell what ${key} is set to: ${reason}; write it as one plain ${key}=value line`,
+    ).at(`line ${last.number}`);
+  }
+  return assignmentOn(last, key);
+}
+
+/** A line of prose without its `#`. */
+export interface UnmarkedNote {
+  /** From 1. */
+  readonly line: number;
+  /** False if it has an open quote, a bracket or the like, so that the shell may not go on behind it. */
+  readonly isHarmless: boolean;
+}
+
+export const unmarkedNotes = (text: string): UnmarkedNote[] =>
+  proseLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isPassedOver(line) }));
+
+function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
+  const end = lines.findIndex(({ code }) => CHANGES_COMMANDS.test(code));
+  return lines
+    .slice(0, end < 0 ? undefined : end)
+    .filter(
+      ({ carried, depth, tokens }) => !carried && depth === 0 && (beginsProse(tokens, 0) || isStrayKeyword(tokens[0])),
+    );
+}
+
+/** Outside a conditional or loop, these words are a syntax error: `do not edit`. */
+const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
+
+/** The word is no assignment, not even a mistyped one (`KEY = value`), and the shell has no meaning for it. */
+function beginsProse(tokens: readonly Token[], at: number): boolean {
+  const word = tokens[at];
+  if (word?.kind !== "word" || SHELL_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
+  return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
+}
+
+/** The shell looks for programs of these names and goes on; no program can change its variables. */
+const isPassedOver = ({ open, code, tokens }: ScannedLine): boolean =>
+  open === "" &&
+  beginsProse(tokens, 0) &&
+  !/[$`]/.test(code) &&
+  tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsProse(tokens, at + 1)));
+
+/** What `dropItems` leaves: the whole text, the items taken out, and the items (not blank) that stay. */
+export interface DroppedItems {
+  readonly text: string;
+  readonly dropped: readonly string[];
+  readonly left: readonly string[];
+}
+
+/** Items of a comma-separated value, trimmed; a blank item (a trailing comma) is none. */
+export function itemsOf(value: string): string[] {
+  return value
+    .split(",")
+    .map((item) => item.trim())
+    .filter((item) => item !== "");
+}
+
+/** Removes the items that `leaves` picks, each with one comma; quotes and the other items stay. */
+export function dropItems(text: string, assignment: Assignment, leaves: (item: string) => boolean): DroppedItems {
+  const items = assignment.value.split(",");
+  const goes = items.map((item) => item.trim() !== "" && leaves(item.trim()));
+  const dropped = items.filter((_, index) => goes[index]).map((item) => item.trim());
+  const left = itemsOf(items.filter((_, index) => !goes[index]).join(","));
+  if (dropped.length === 0) return { text, dropped, left };
+  const value = renderPieces(assignment.pieces, keptCharacters(items, goes));
+  return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, left };
+}
+
+/** Adds an item behind the last one, within its quotes. @param item needs no quotes itself */
+export function appendItem(text: string, { end, value, pieces }: Assignment, item: string): string {
+  const at = end - (pieces.at(-1)?.quote.length ?? 0);
+  return `${text.slice(0, at)}${/(?:^|,)\s*$/.test(value) ? "" : ","}${item}${text.slice(at)}`;
+}
+
+/** Gives a key a value that needs no quotes: in its own place and quotes, or else on a new last line. */
+export function setValue(text: string, key: string, value: string): string {
+  const assignment = effectiveAssignment(text, key);
+  if (assignment === undefined) return `${text}${/(?:^|\n)$/.test(text) ? "" : "\n"}${key}=${value}\n`;
+  const quote = assignment.pieces[0]?.quote ?? "";
+  return text.slice(0, assignment.start) + quote + value + quote + text.slice(assignment.end);
+}
+
+/** Whether each character stays. A comma goes with the item before it, and none is left dangling at the end. */
+function keptCharacters(items: readonly string[], goes: readonly boolean[]): boolean[] {
+  const lastKept = goes.lastIndexOf(false);
+  return items.flatMap((item, index) => {
+    const keep = goes[index] !== true;
+    const comma = index < items.length - 1 ? [keep && index !== lastKept] : [];
+    return [...new Array<boolean>(item.length).fill(keep), ...comma];
+  });
+}
+
+/** Quotes that held something and hold nothing now go as well, unless they are all that is left of the value. */
+function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): string {
+  let offset = 0;
+  const parts = pieces.map(({ quote, text }) => {
+    const rest = text.replace(/[^]/g, (char, index: number) => (kept[offset + index] === true ? char : ""));
+    offset += text.length;
+    return { quote, rest, emptied: rest === "" && text !== "" };
+  });
+  const written = parts.filter((part) => !part.emptied).map(({ quote, rest }) => quote + rest + quote);
+  return written.length > 0 ? written.join("") : (pieces[0]?.quote ?? "").repeat(2);
+}
+
+/** Could the line set the key? A mention in another key's value cannot, nor can `export KEY`. */
+function concerns(line: ScannedLine, key: string): boolean {
+  if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
+  if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
+  const words = line.tokens.map((token) => token.raw);
+  if (words[0] === "export" && words.slice(1).every((word) => word === key)) return false;
+  const assigned = (words[0] === "export" ? words.slice(1) : words).map((word) => /^(\w+)\+?=/.exec(word)?.[1]);
+  return assigned.some((name) => name === undefined || name === key);
+}
+
+/** Why the line cannot be edited, or undefined when it is a plain assignment. */
+function obstacle(line: ScannedLine, key: string): string | undefined {
+  const { raw = "" } = target(line) ?? {};
+  const live = line.code.replace(QUOTED, (quoted) => (quoted.startsWith("'") ? "" : quoted));
+  if (line.carried) return "it stands in a value or command that began on an earlier line";
+  if (
+    line.code
+      .trimStart()
+      .replace(/^export[ \t]+/, "")
+      .startsWith(`${key}+=`)
+  )
+    return `${key}+= appends to an earlier value`;
+  if (line.open === "\\") return "a backslash continues it on the next line";
+  if (line.open !== "") return `its quotes (${line.open}) are not balanced`;
+  if (/[$`]/.test(live)) return "it holds a shell expansion ($ or backtick)";
+  if (!raw.startsWith(`${key}=`)) return "the line holds more than one command or word";
+  if (line.depth > 0) return "it stands inside a conditional, loop, function or here-document";
+  if (live.includes("\\")) return "its value holds a backslash";
+  return undefined;
+}
+
+/** The word that assigns, when it is alone on the line or alone behind `export`. */
+function target(line: ScannedLine): Token | undefined {
+  const [first, second] = line.tokens;
+  if (line.tokens.length === 1) return first;
+  return line.tokens.length === 2 && first?.raw === "export" && second?.kind === "word" ? second : undefined;
+}
+
+function assignmentOn(line: ScannedLine, key: string): Assignment | undefined {
+  const word = target(line);
+  if (word === undefined) return undefined;
+  const written = word.raw.slice(key.length + 1);
+  const start = line.offset + word.column + key.length + 1;
+  const pieces = [...written.matchAll(/(['"])([^]*?)\1|[^'"]+/g)].map(([all, quote = "", inner]) => ({
+    quote,
+    text: inner ?? all,
+  }));
+  const value = pieces.map((piece) => piece.text).join("");
+  return { key, line: line.number, start, end: start + written.length, value, pieces };
+}
+
+function scanLines(text: string): ScannedLine[] {
+  const lines: ScannedLine[] = [];
+  let offset = 0;
+  let open = "";
+  let depth = 0;
+  /** What stands before the line where a backslash continues it. */
+  let joined = "";
+  for (const [index, whole] of text.split("\n").entries()) {
+    const written = whole.replace(/\r$/, "");
+    const line: ScannedLine = {
+      number: index + 1,
+      offset,
+      carried: open !== "",
+      depth,
+      ...scan(written, open, joined),
+    };
+    lines.push(line);
+    offset += whole.length + 1;
+    open = line.open;
+    joined = open === "\\" ? (joined + written.slice(0, -1)).slice(-1) : "";
+    depth = depthAfter(line.tokens, depth);
+  }
+  return lines;
+}
+
+/** Splits a line that begins inside `open`, behind `joined`; stops at a comment or an unclosed quote. */
+function scan(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
+  const tokens: Token[] = [];
+  let at = open === "" || open === "\\" ? 0 : afterQuote(line, open);
+  if (at < 0) return { tokens, code: line, open };
+  while (at < line.length) {
+    const char = line.charAt(at);
+    WORD.lastIndex = at;
+    if (char === "#" && !/[^ \t;&|()<>]/.test(line.charAt(at - 1) || joined))
+      return { tokens, code: line.slice(0, at), open: "" };
+    const word = ";&|()<>".includes(char) ? null : WORD.exec(line);
+    if (word !== null) tokens.push({ kind: "word", raw: word[0], column: at });
+    else if (/['"\\]/.test(char)) return { tokens, code: line, open: char };
+    else if (!/[ \t]/.test(char)) tokens.push({ kind: "operator", raw: char, column: at });
+    at += word?.[0].length ?? 1;
+  }
+  return { tokens, code: line, open: "" };
+}
+
+/** The column behind the quote that closes here, -1 when none does. */
+function afterQuote(line: string, quote: string): number {
+  const closing = quote === "'" ? /^[^']*'/ : /^(?:\\.|[^"\\])*"/;
+  return closing.exec(line)?.[0].length ?? -1;
+}
+
+/** Nesting after the line. A here-document is not read to its end: nothing after it is trusted. */
+function depthAfter(tokens: readonly Token[], before: number): number {
+  let depth = before;
+  let command = true;
+  for (const [index, { kind, raw }] of tokens.entries()) {
+    if (raw === "<" && tokens[index + 1]?.raw === "<") return Infinity;
+    const opens = raw === "(" || (command && OPENERS.has(raw));
+    const closes = (raw === ")" && tokens.some((token) => token.raw === "(")) || (command && CLOSERS.has(raw));
+    depth = Math.max(0, depth + (opens ? 1 : 0) - (closes ? 1 : 0));
+    command = LEADS_COMMAND.has(raw) || (command && kind === "word" && /^\w+\+?=/.test(raw));
+  }
+  return depth;
+}

@@ -1,0 +1,134 @@
+/** Finds the edits that an earlier run made and did not commit, by making them again on the committed files. */
+import { authorityHolders, holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
+import { firstsWithout, leavingIdentities } from "../../actions/inventory/leaving.ts";
+import { fileFromBytes } from "../../cluster/host/facts.ts";
+import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
+import { withHostNames, withLeaving, withNodesLeaving } from "../../engine/model/change-edits.ts";
+import {
+  hostNamesOf,
+  isLeaving,
+  leavingHosts,
+  removedMembers,
+  retiredMasters,
+  retiredNodeBindings,
+} from "../../engine/model/change-hosts.ts";
+import { withNamesOfNodes } from "../../engine/model/nodes.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import type { LeavingIdentity } from "../../formats/inventory/edit.ts";
+import {
+  type Inventories,
+  type NamedText,
+  hostsInGroupOrder,
+  namesInInventory,
+} from "../../formats/inventory/files.ts";
+import { declarationsOfName } from "../../formats/inventory/model/host-names.ts";
+import { groupsKeptWith } from "../../formats/inventory/model/leave-group.ts";
+import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { type InventoryFileTexts, missingEntries, namesOfEntries, restoreMasters, withTexts } from "./returning.ts";
+
+/** The hosts that an edit takes out, and those that it puts back. */
+export interface EditedHosts {
+  readonly out: readonly string[];
+  readonly back: readonly string[];
+}
+
+/** Uncommitted changes that we made, by path. */
+export type OwnChanges = ReadonlyMap<string, EditedHosts>;
+
+/** The files as they were committed last. */
+const committedTexts = ({ texts }: InventoryFacts): InventoryFileTexts =>
+  texts.other(
+    texts.files.map((file) =>
+      isUncommitted(file) ? { ...file, ...fileFromBytes(file.path, file.git?.head ?? new Uint8Array()) } : file,
+    ),
+  );
+
+const isUncommitted = ({ git }: InventoryFileFacts): boolean => git?.state === "changed" && git.head !== undefined;
+
+/** Whether there is anything that could be ours and uncommitted. */
+export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): boolean =>
+  change.settings.inventory.commit && inventoryFiles(inventory).some(isUncommitted);
+
+/** The change with all that ever left among those that leave. */
+export function withEarlierLeaving(change: Change): Change {
+  const nodes = asNodes(addressesOf(retiredNodeBindings(change)));
+  const leaving = {
+    ...removedMembers(change),
+    ...nodes,
+    ...asMasters(retiredMasters(change)),
+    ...leavingHosts(change),
+  };
+  const names = hostNamesOf(withNamesOfNodes(withNodesLeaving(change, nodes), hostNamesOf(change)));
+  return withHostNames(withLeaving(change, leaving), names);
+}
+
+/** The host is in a group that it leaves. */
+function isListed(all: Inventories, host: LeavingIdentity): boolean {
+  if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
+  const kept = groupsKeptWith(all.resolved, host.keeps ?? []);
+  return [...namesInInventory(all, host)].some((name) =>
+    declarationsOfName(all.inventory, name).some(({ group }) => !kept.has(group)),
+  );
+}
+
+/** The finished items; and all of them, since a run may have been killed between two files. */
+function finishedOrAll<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
+  const finished = all.filter(isFinished);
+  return finished.length === all.length ? [all] : [finished, all];
+}
+
+/** A state of the inventory that our edits of the committed files lead to. */
+interface Replay {
+  readonly texts: InventoryFileTexts;
+  readonly changes: OwnChanges;
+}
+
+const changesOf = (files: readonly NamedText[], hosts: (path: string) => EditedHosts): OwnChanges =>
+  new Map(files.map(({ path }) => [path, hosts(path)]));
+
+function replayRemovals(inventory: InventoryFacts, world: World, change: Change): Replay[] {
+  const before = committedTexts(inventory);
+  const ever = withEarlierLeaving(change);
+  const isGone = (host: LeavingIdentity): boolean => !isListed(inventory.texts.read(), host);
+  const listed = leavingIdentities(ever).filter(
+    (host) => isListed(before.read(), host) && (isLeaving(host.name, change) || isGone(host)),
+  );
+  return finishedOrAll(listed, isGone).flatMap((hosts) => {
+    const out = hosts.map(({ name }) => name);
+    const firsts = firstsWithout(out, ever, authorityHolders(world, change));
+    const edits = out.length === 0 ? [] : unlessRefused(() => before.edited(hosts, firsts).edits);
+    return edits ? [{ texts: withTexts(before, edits), changes: changesOf(edits, () => ({ out, back: [] })) }] : [];
+  });
+}
+
+function replayReturns({ texts, changes }: Replay, inventory: InventoryFacts, world: World, change: Change): Replay[] {
+  const still = missingEntries(inventory.texts, change);
+  const entries = finishedOrAll(
+    missingEntries(texts, change),
+    ({ name, group }) => !still.some((entry) => entry.name === name && entry.group === group),
+  );
+  return entries
+    .filter((some) => some.length > 0)
+    .map((some) => {
+      const { files, entries: done } = restoreMasters(texts, some, change, holdersAfterReturn(world, change));
+      const hosts = (path: string): EditedHosts => ({ out: changes.get(path)?.out ?? [], back: namesOfEntries(done) });
+      return { texts: withTexts(texts, files), changes: changesOf(files, hosts) };
+    });
+}
+
+/** The files that differ from the commit, byte for byte, only by hosts that we took out or put back. */
+export function findOwnChanges(inventory: InventoryFacts, world: World, change: Change): OwnChanges {
+  if (!hasUncommittedFiles(inventory, change)) return new Map();
+  const replays = (unlessRefused(() => replayRemovals(inventory, world, change)) ?? []).flatMap((replay) => [
+    replay,
+    ...(unlessRefused(() => replayReturns(replay, inventory, world, change)) ?? []),
+  ]);
+  return new Map(
+    inventoryFiles(inventory).flatMap((file, at) => {
+      const same = replays.find(({ texts, changes }) => changes.has(file.path) && texts.files[at]?.text === file.text);
+      const hosts = same?.changes.get(file.path);
+      return hosts !== undefined && isUncommitted(file) ? [[file.path, hosts] as const] : [];
+    }),
+  );
+}

@@ -1,0 +1,118 @@
+/** Plans to put working, declared masters back into the inventory, with their lines from the kept copies. */
+import { holdersAfterReturn } from "../../actions/inventory/ca-hosts.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { type InventoryFacts, hostVarsOf, placeOfHostVars } from "../../cluster/inventory/facts.ts";
+import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { unlessRefused } from "../../formats/text/refusal.ts";
+import { type OwnChanges, findOwnChanges } from "./own-changes.ts";
+import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
+import { type InventoryPlan, inventorySteps, planRemoval } from "./plan.ts";
+import {
+  type DeclaredHosts,
+  type FileWithMasters,
+  type MissingEntry,
+  missingEntries,
+  namesOfEntries,
+  presentAndFormerNames,
+  puttingBack,
+  restoreMasters,
+  withTexts,
+} from "./returning.ts";
+
+const missingIn = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>
+  unlessRefused(() => missingEntries(texts, change)) ?? [];
+
+/** Masters that `[masters]` lacks, and those that `[etcd]` lacks as their members join; none if it is not understood. */
+export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>
+  namesOfEntries(missingIn(inventory, change));
+
+function isWorkingMaster(world: World, name: string, change: Change): boolean {
+  const facts = world.hosts[name];
+  return (
+    isReachable(facts) && facts.readiness.ready && (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true)
+  );
+}
+
+const describeReturn = ({ copies, added }: FileWithMasters, hosts: readonly string[]): string =>
+  [
+    ...(copies.length === 0 ? [] : [`${puttingBack(hosts)} of ${copies.join(", ")}`]),
+    ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
+  ].join("; ");
+
+/** @param removals the edits that come first; the planned texts include them */
+export function planReturnAfter(
+  removals: readonly PlannedEdit[],
+  { inventory, world, change }: { inventory: InventoryFacts; world: World; change: Change },
+  ownChanges: OwnChanges,
+): InventoryPlan & { readonly notes: readonly string[] } {
+  const missing = missingIn(inventory, change).filter(
+    ({ name }) => name in returningMasters(change) || isWorkingMaster(world, name, change),
+  );
+  if (missing.length === 0) return { first: [], edits: [], last: [], notes: [] };
+  const texts = withTexts(inventory.texts, removals);
+  const { entries, files, notes } = restoreMasters(texts, missing, change, holdersAfterReturn(world, change));
+  const back = namesOfEntries(entries);
+  const edits = files.map((file): PlannedEdit => ({
+    path: file.path,
+    text: file.text,
+    out: [],
+    back,
+    doing: describeReturn(file, back),
+  }));
+  const { ansible } = world;
+  const flaw =
+    ansible?.back !== undefined && "difference" in ansible
+      ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
+      : uncommittedRefusal(inventory, edits, ownChanges, change)?.message;
+  if (flaw === undefined || entries[0] === undefined)
+    return { first: hostVarsBack(inventory, missing, change), edits, last: [], notes };
+  const note = `${back.join(", ")}, not in [${entries[0].group}] of the inventory: ${flaw}`;
+  return { first: [], edits: [], last: [], notes: [...notes, note] };
+}
+
+/** The newest variables that `inventory.moveHostVars` moved aside, unless the host has some again. */
+function hostVarsBack(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
+  const { varsAside = [] } = inventory;
+  const unlisted = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
+  const paths = (varsAside.length === 0 ? [] : unlisted).flatMap(({ name }) => {
+    const names = presentAndFormerNames(inventory.texts, identityOf(name, change));
+    const there = hostVarsOf(inventory, names);
+    const aside = groupBy(hostVarsOf({ ...inventory, hostVars: varsAside }, names), placeOfHostVars);
+    return [...aside].flatMap(([place, [newest]]) => (there.includes(place) ? [] : newest));
+  });
+  if (paths.length === 0) return [];
+  const { host } = change.settings.inventory;
+  const title = `${paths.join(", ")}: move back into host_vars`;
+  return [{ do: "restore-host-vars", host: host ?? "this machine", local: host === undefined, paths, title }];
+}
+
+/** The steps for the missing masters alone, as if no host left. */
+export function planInventoryReturn(world: World, change: Change): Step[] {
+  const { inventory } = world;
+  if (!isReachable(inventory)) return [];
+  const ownChanges = findOwnChanges(inventory, world, change);
+  const plan = planReturnAfter([], { inventory, world, change }, ownChanges);
+  const earlier = [...ownChanges].filter(([, { back }]) => back.length > 0);
+  return inventorySteps(inventory, plan, new Map(earlier), change);
+}
+
+/** The facts once the returning masters are in the inventory again. Its order decides which host holds the CAs. */
+export function withInventoryReturned(world: World, change: Change): World {
+  const { inventory } = world;
+  if (!isReachable(inventory)) return world;
+  const plan = () => planReturnAfter([], { inventory, world, change }, findOwnChanges(inventory, world, change));
+  return { ...world, inventory: { ...inventory, texts: withTexts(inventory.texts, unlessRefused(plan)?.edits ?? []) } };
+}
+
+/** Why masters cannot be put back; `read` reports it. */
+export function notesOnReturn(world: World, change: Change): string[] {
+  const { inventory } = world;
+  if (!isReachable(inventory) || missingIn(inventory, change).length === 0) return [];
+  const ownChanges = findOwnChanges(inventory, world, change);
+  const removals = unlessRefused(() => planRemoval(inventory, world, change, ownChanges).edits) ?? [];
+  return [...planReturnAfter(removals, { inventory, world, change }, ownChanges).notes];
+}

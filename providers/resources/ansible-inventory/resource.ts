@@ -1,0 +1,45 @@
+/**
+ * The inventory (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3): a retired host leaves every group, and every other
+ * byte stays. The old file is kept beside it. delete forgets.
+ */
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { inventoryGroups } from "../../formats/inventory/files.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
+import { planRemovalAndReturn } from "./plan-both.ts";
+import { notesOnReturn } from "./plan-return.ts";
+import { planInventory } from "./plan.ts";
+
+export const ansibleInventory = {
+  type: "AnsibleInventory",
+  name: "inventory",
+  /** `path`: a file or a folder; empty: the one that Ansible takes by default. */
+  inputs: ({ inventory: { path = "" } }) => ({ path }),
+  outputs: ["inventory"],
+  list: "masters",
+  retiresNodes: "until done",
+  also: ["path"],
+  asks: ["ansible", "git", "forReturn"],
+  plan: planRemovalAndReturn,
+  brief: (steps) => {
+    const files = steps.flatMap((step) => (step.do === "edit-inventory" ? [step.edit.before.path] : []));
+    return { what: "inventory", on: files.length > 0 ? firstOfList(files, 2) : (steps[0]?.title ?? "") };
+  },
+  removals: () => [{ from: "the cluster", foothold: "group", plan: planInventory }],
+  actions: {
+    "edit-inventory": { apply: replaceInventoryFile, changes: "host" },
+    "commit-inventory": { apply: commitInventory, changes: "host" },
+    "move-host-vars": { apply: moveHostVars, changes: "host" },
+    "restore-host-vars": { apply: restoreHostVars, changes: "host" },
+  },
+  notes: notesOnReturn,
+  renewsOutputs: "always",
+  facts: (world) => {
+    if (!isReachable(world.inventory)) return {};
+    const groups = inventoryGroups(world.inventory.texts.read());
+    return {
+      inventory: { masters: groups["masters"] ?? [], nodes: groups["nodes"] ?? [], etcd: groups["etcd"] ?? [] },
+    };
+  },
+} satisfies ResourceKind;

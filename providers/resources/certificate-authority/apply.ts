@@ -1,0 +1,138 @@
+/** Hands a certificate authority over to a staying host: from its holder, or from an archive on this machine. */
+import { posix } from "node:path";
+import type { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { pack } from "tar-stream";
+import { authorityDetails } from "../../actions/ca-holders.ts";
+import { isUnaltered } from "../../backup/store/local-archive.ts";
+import { isGzipped, openArchive, openingBy } from "../../backup/store/open-archive.ts";
+import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
+import { largestTree } from "../../cluster/master/ca-shell.ts";
+import {
+  type DeliveredArchive,
+  packAuthority,
+  takeEtcdAuthority,
+  takeFolder,
+  takeSerial,
+} from "../../cluster/master/ca-transfer.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
+
+type HandOverStep = Step<"hand-over">;
+
+/** Where the authorities are put, wherever they were found. */
+const authorityFolders = { etcd: "/etc/etcd", openshift: "/etc/origin/master" } as const;
+
+/** What is sent, and where in it the authority lies. */
+interface AuthorityStream extends Omit<DeliveredArchive, "digest" | "run"> {
+  readonly stdin: Buffer | (() => Readable);
+  readonly bytes: number;
+}
+
+/**
+ * Installs the authority only after it matched what was read and signed a certificate that the cluster trusts.
+ * @throws RemoteError (the target is unchanged); Error for an altered archive; Refusal for one that cannot be opened
+ */
+export async function handOver(
+  context: StepContext,
+  step: HandOverStep,
+  folders: Readonly<Record<HandOverStep["authority"], string>> = authorityFolders,
+): Promise<void> {
+  const target = hostOfChange(context, step.host);
+  const what = `taking over ${authorityDetails[step.authority].what}`;
+  const { stdin, bytes, ...source } = await streamFromSource(context, step);
+  const delivered = { ...source, digest: step.digest, run: context.session.run };
+  const script =
+    step.authority === "etcd"
+      ? takeEtcdAuthority({ ...delivered, folder: folders.etcd })
+      : takeSerial({ ...delivered, folder: folders.openshift });
+  // at least 1 MB/s
+  const { stdout } = await target.run(script, { what, deadline: 300 + Math.ceil(bytes / 1e6), stdin });
+  const digest = /^digest ([0-9a-f]{64})$/m.exec(stdout)?.[1];
+  if (digest !== step.digest)
+    throw new RemoteError({
+      host: step.host,
+      what,
+      outcome: "failed",
+      seen: "what is in its place is not what was put there",
+      remedy: "look at who changes it, and run this again",
+    });
+  context.say(
+    `${step.host}: signed a throw-away certificate with it, which the cluster's ca.crt takes; it is in its place`,
+  );
+}
+
+function streamFromSource(context: StepContext, step: HandOverStep): Promise<AuthorityStream> {
+  const { from, place, authority } = step;
+  const isTree = authority === "etcd";
+  if ("made" in from) return streamOfFile(posix.basename(place), `${from.made}\n`);
+  if ("archive" in from) {
+    const members = from.archive.places.find(({ path }) => path === place)?.members;
+    const folder = posix.dirname(place.slice(1));
+    return streamFromArchive(context, step.host, from.archive, members, isTree ? posix.dirname(folder) : folder);
+  }
+  const folder = isTree ? posix.dirname(posix.dirname(place)) : posix.dirname(place);
+  const members = isTree ? ["ca", "generated_certs"] : ["ca.serial.txt"];
+  return streamFromHost(context, from.host, folder, members);
+}
+
+/** A signer that is no authority of the cluster: its folder, as it is. */
+export async function takeSigner(context: StepContext, { host, folder, from }: Step<"take-signer">): Promise<void> {
+  const parent = posix.dirname(folder);
+  const name = posix.basename(folder);
+  const { stdin, bytes, ...source } =
+    "host" in from
+      ? await streamFromHost(context, from.host, parent, [name])
+      : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parent.slice(1));
+  await hostOfChange(context, host).run(takeFolder({ ...source, run: context.session.run, folder: parent, name }), {
+    what: `taking over ${folder}`,
+    deadline: 300 + Math.ceil(bytes / 1e6),
+    stdin,
+  });
+}
+
+/** One file, as an archive. */
+async function streamOfFile(name: string, text: string): Promise<AuthorityStream> {
+  const archive = pack();
+  archive.entry({ name, mode: 0o644, uid: 0, gid: 0 }, text);
+  archive.finalize();
+  const stdin = await buffer(archive);
+  return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
+}
+
+/** Packed on its host, and held in memory: it is small, and its keys touch no disk of this machine. */
+async function streamFromHost(
+  context: StepContext,
+  name: string,
+  folder: string,
+  members: readonly string[],
+): Promise<AuthorityStream> {
+  const { bytes: stdin } = await hostOfChange(context, name).run(packAuthority(folder, members), {
+    what: `packing ${members.join(" and ")} of ${folder}`,
+    deadline: 120,
+    limit: largestTree + 8 * 1024 * 1024,
+  });
+  // this archive holds nothing else, so no member needs naming
+  return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
+}
+
+/** Streamed whole; the target takes out of it what it wants. */
+async function streamFromArchive(
+  context: StepContext,
+  target: string,
+  from: ArchivedAuthority,
+  members: readonly string[] | undefined,
+  root: string,
+): Promise<AuthorityStream> {
+  const { archive, bytes } = from;
+  if (members === undefined || !(await isUnaltered(from, false)))
+    throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
+  context.say(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
+  const { identity } = context.change.settings.backup;
+  const plain = await openArchive(archive, openingBy(identity));
+  // its reader gets the error; until there is a reader, an error must not end the process
+  plain.on("error", () => undefined);
+  return { stdin: () => plain, bytes, members, root, gzip: isGzipped(archive) };
+}

@@ -1,0 +1,51 @@
+/**
+ * Plans a backup of each host that takes over a CA or a signer. The run's set was taken before the hand-over, so a host
+ * that is restored from it would come back without them.
+ */
+import { custodyOf, serialNumberOf } from "../../actions/ca-holders.ts";
+import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
+import { backupsAmong } from "../../backup/sets.ts";
+import type { ArchivedAuthority } from "../../cluster/archive/archived-ca.ts";
+import { ifReachable } from "../../cluster/host/facts.ts";
+import { leavingMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import { nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+
+/** The remaining hosts that take over from a leaving one, whether or not the hand-over is done. */
+export function newHoldersOf(world: World, change: Change): string[] {
+  if (nobodyLeaves(change)) return [];
+  const [openshift, etcd] = [custodyOf(world, change, "openshift"), custodyOf(world, change, "etcd")];
+  const hasSigners = leavingMasters(change).some(
+    (name) => (ifReachable(world.hosts[name]) ?? world.archives?.[name]?.[0])?.signers?.[0] !== undefined,
+  );
+  const ofSigners = hasSigners ? openshift.order.find((host) => staysAs(host, change, "master")) : undefined;
+  return [...new Set([openshift.newHolder, etcd.newHolder, ofSigners])].filter((host) => host !== undefined);
+}
+
+/** @param handOvers the steps that come before these */
+export const planHolderBackups = (world: World, change: Change, handOvers: readonly Step[]): Step<"backup">[] =>
+  newHoldersOf(world, change)
+    .filter((host) => handOvers.some((step) => step.host === host) || isArchiveOutdated(host, world, change))
+    .map((host) => {
+      const isMaster = staysAs(host, change, "master");
+      const step = isMaster ? masterBackupStep(host, world, change) : etcdConfigBackupStep(host);
+      return { ...step, afterHandOver: true, title: `with what it has taken over, ${step.title}` };
+    });
+
+/** A run stopped between the hand-over and the backup. False if the host's archives were not read. */
+function isArchiveOutdated(host: string, world: World, change: Change): boolean {
+  const [facts, archives] = [ifReachable(world.hosts[host]), world.archives?.[host]];
+  if (facts === undefined || archives === undefined) return false;
+  // a master is restored from its own archive, never from that of /etc/etcd
+  const isMaster = staysAs(host, change, "master");
+  const newest = archives.find((archive) => !isMaster || isMasterArchive(host, archive));
+  const lacksCa = facts.authority.some(
+    (live) =>
+      !newest?.places.some((saved) => saved.path === live.path && serialNumberOf(saved) === serialNumberOf(live)),
+  );
+  return lacksCa || (isMaster && facts.signers.some((folder) => newest?.signers?.includes(folder) !== true));
+}
+
+const isMasterArchive = (host: string, { archive }: ArchivedAuthority): boolean =>
+  backupsAmong(archive.split("/").slice(-1), "", host).some(({ kind }) => kind === "master");

@@ -1,0 +1,117 @@
+/** Plans the hand-over of the authorities and signers that leaving hosts hold. */
+import {
+  type Custody,
+  type HandOver,
+  authorityDetails,
+  custodyOf,
+  isReadableArchive,
+} from "../../actions/ca-holders.ts";
+import { refuseHandOver } from "../../actions/ca-refusals.ts";
+import type { ArchivedAuthority, AuthorityName } from "../../cluster/archive/archived-ca.ts";
+import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { signerFolders } from "../../cluster/paths.ts";
+import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
+import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
+import { leavingMasterFacts, nobodyLeaves, stayingMasterFacts } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+
+/** A host, or the archive of one that is gone. */
+type AuthoritySource = { readonly host: string } | { readonly archive: ArchivedAuthority };
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "hand-over": {
+      readonly authority: AuthorityName;
+      readonly from: AuthoritySource | { readonly made: string };
+      /** At its source: the path of the serial, the serial, and the digest of what is copied (see AuthorityFacts). */
+      readonly place: string;
+      readonly serial: string;
+      readonly digest: string;
+    };
+    "take-signer": { readonly folder: string; readonly from: AuthoritySource };
+  }
+}
+
+const authorityNames: readonly AuthorityName[] = ["openshift", "etcd"];
+
+/** The first of the inventory that stays gets both; OpenShift's serial goes to every master that stays. */
+export const planAuthority: Planner = (world, change) => {
+  if (nobodyLeaves(change)) return [];
+  for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);
+  for (const name of Object.keys(stayingAs(change, "master", "etcd"))) stayingMasterFacts(world, name);
+  return [
+    ...authorityNames.flatMap((name) => planHandOvers(world, change, custodyOf(world, change, name))),
+    ...signerFolders.flatMap((folder) => planSigner(world, onlyLeavingAs(change, "master"), folder)),
+  ];
+};
+
+/** The first master's other signers go to the first that stays, unless one that stays has them. */
+function planSigner(world: World, change: Change, folder: string): Step[] {
+  const has = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
+  const { order } = custodyOf(world, change, "openshift");
+  const staying = order.filter((host) => staysAs(host, change, "master"));
+  const [target] = staying;
+  if (target === undefined || staying.some(has)) return [];
+  const host = order.find((name) => isLeaving(name, change) && has(name));
+  const archive = leavingHostNames(change)
+    .flatMap((name) => (isReachable(world.hosts[name]) ? [] : (world.archives?.[name] ?? [])))
+    .find((candidate) => candidate.signers?.includes(folder) === true && isReadableArchive(candidate, change));
+  if (host === undefined && archive === undefined) return [];
+  const source = host ?? `the archive ${archive?.archive ?? ""}`;
+  return [
+    {
+      do: "take-signer",
+      host: target,
+      folder,
+      from: archive === undefined || host !== undefined ? { host: host ?? "" } : { archive },
+      title: `take over ${folder}, which signs certificates too, from ${source}`,
+      commands: [`${host === undefined ? source : `tar on ${host}`} | tar -x ${folder.slice(1)}`],
+    },
+  ];
+}
+
+/** @throws Refusal with everything that speaks against it */
+function planHandOvers(world: World, change: Change, custody: Custody): Step[] {
+  const reasons = refuseHandOver(world, change, custody);
+  if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);
+  return custody.handOvers.map((transfer) => handOverStep(custody.name, transfer));
+}
+
+function handOverStep(authority: AuthorityName, { source, target, replaces }: HandOver): Step {
+  const { archive, path, serial, digest, host, made } = source;
+  const { what } = authorityDetails[authority];
+  const from =
+    archive === undefined
+      ? `from ${host} (${path.replace(/\/serial$/, "")})`
+      : `from the archive ${archive.archive} of ${host}, taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)}`;
+  const old = replaces === undefined ? "" : `, in place of serial ${replaces.serial}, which is kept`;
+  const common = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
+  if (made)
+    return {
+      ...common,
+      from: { made: serial },
+      title: `begin ${what} anew at serial ${serial}, above every certificate that it has signed; proved by a throw-away certificate`,
+      commands: [`echo ${serial} >${path}`],
+    };
+  return {
+    ...common,
+    from: archive === undefined ? { host } : { archive },
+    title: `take over ${what}, serial ${serial}, ${from}${old}; proved by a throw-away certificate`,
+    commands: handOverCommands(authority, source.archive?.archive ?? `tar on ${host}`),
+  };
+}
+
+const handOverCommands = (authority: AuthorityName, source: string): string[] =>
+  authority === "etcd"
+    ? [
+        `${source} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
+        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on a copy of index and serial",
+        "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca",
+      ]
+    : [
+        `${source} | tar -x ca.serial.txt   # into a private folder in /etc/origin/master`,
+        "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …",
+        "mv … /etc/origin/master/ca.serial.txt",
+      ];

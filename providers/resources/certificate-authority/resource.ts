@@ -1,0 +1,41 @@
+/**
+ * Who holds OpenShift's CA serial and etcd's CA. create/update hand over what a leaving host holds: etcd's CA to the
+ * first of the inventory that stays, OpenShift's serial to every master that stays; each is proved by a throw-away
+ * certificate before it gets its place, and what was there is kept beside it. The new holder is then backed up again.
+ * read tells a holder that lost it and authorities that are doubled; delete forgets. It never changes the host that
+ * hands over.
+ */
+import { authorityNotes, keeperOf } from "../../actions/ca-holders.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { membersDown } from "../../engine/model/change-hosts.ts";
+import { stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { handOver, takeSigner } from "./apply.ts";
+import { planHolderBackups } from "./plan-backup.ts";
+import { planAuthority } from "./plan.ts";
+
+export const certificateAuthority = {
+  type: "CertificateAuthority",
+  name: "certificate-authority",
+  outputs: ["certificateAuthorities"],
+  list: "masters",
+  asks: ["holderArchives"],
+  plan: (world, change) => {
+    const handOvers = planAuthority(world, change);
+    return [...handOvers, ...planHolderBackups(world, change, handOvers)];
+  },
+  brief: (steps, _world, change) => {
+    const backups = steps.filter((step) => step.do === "backup");
+    const holders = stepHostsInBrief(backups, change);
+    if (backups.length === steps.length) return { what: "back up", on: `${holders}, with the CAs that it took over` };
+    const backup = backups.length === 0 ? "" : `; then back up ${holders}`;
+    return { what: "hand over", on: `the certificate authorities, to ${stepHostsInBrief(steps, change)}${backup}` };
+  },
+  actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: takeSigner, changes: "host" } },
+  renewsOutputs: "until a return",
+  facts: (world, change, _inputs, before = {}) => {
+    const { etcd: last = "" } = (before["certificateAuthorities"] ?? {}) as { readonly etcd?: string };
+    const etcd = keeperOf(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
+    return { certificateAuthorities: { openshift: keeperOf(world, change, "openshift"), etcd } };
+  },
+  notes: (world, change, outputs) => authorityNotes(world, change, outputs["certificateAuthorities"]),
+} satisfies ResourceKind;

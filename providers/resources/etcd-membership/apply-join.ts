@@ -1,0 +1,80 @@
+/** Joins a master's member to etcd, and proves it as far as the others. */
+import { etcdPatience, growingPause } from "../../actions/etcd/apply-recheck.ts";
+import { askMember } from "../../actions/etcd/apply-view.ts";
+import { passingAnswers, requestMemberChange, waitUntilSettled } from "../../actions/etcd/apply.ts";
+import { objectionsOfMembers } from "../../actions/etcd/join-refusals.ts";
+import { revisionOf } from "../../cluster/etcd/member-survey.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
+
+type JoinStep = Step<"join-member">;
+
+/** Seconds for the kubelet's longest back-off, and for the copy of etcd's data. */
+const catchUpSeconds = 600;
+
+const addedAnswer = " added to cluster ";
+
+/**
+ * The pod is switched on before its member is added, and fails until then. So no kill leaves a member that counts for
+ * the quorum and that nobody starts: with two members, no later run could mend that.
+ * @throws Refusal naming what was seen, when it may not be added now
+ */
+export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
+  const end = Date.now() + etcdPatience * 1000;
+  // ends with the revision that the new member must reach
+  const added = await waitForAnswer<string | Refusal[]>(
+    context,
+    `${step.host} is a member of etcd`,
+    etcdPatience,
+    async () => {
+      context.session.forget();
+      const { world, change } = await context.session.look(context.change);
+      const etcd = stayingEtcd(world, change)?.etcd;
+      const done = { done: revisionOf(etcd?.status) };
+      if (etcd && memberOfHost(step.host, change, etcd.members)) return done;
+      const refusals = objectionsOfMembers(step.host, world, change);
+      if (refusals.length > 0)
+        return Date.now() >= end ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
+      const output = await startAndAdd(context, step);
+      // with two members, etcd says nothing more until the new one runs
+      return output.includes(addedAnswer) ? done : { seen: output };
+    },
+    growingPause,
+  );
+  if (Array.isArray(added))
+    throw Refusal.ofAll("join-unsafe", added, `refused, ${step.host} was not added to etcd; seen just before: `);
+  await enableEtcdPod(context, step.host);
+  await waitUntilSettled(context, await waitUntilInStep(context, step.host, added));
+}
+
+/** @returns etcdctl's output; unless that says so, only the member list tells whether the member was added */
+async function startAndAdd(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
+  await enableEtcdPod(context, host);
+  const words = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
+  const output = await requestMemberChange(context, through, words, `adding the etcd member of ${host}`);
+  if (output.includes(addedAnswer) || /already exists/i.test(output) || passingAnswers.test(output)) return output;
+  throw new Error(`etcd on ${through} did not add the member of ${host}: ${output}`);
+}
+
+async function enableEtcdPod(context: StepContext, host: string): Promise<void> {
+  const [from, to] = [`${masterPaths.disabled}/etcd.yaml`, `${masterPaths.pods}/etcd.yaml`];
+  await permitChange(context);
+  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
+  await hostOfChange(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
+}
+
+/** @returns the ids of all members */
+function waitUntilInStep(context: StepContext, host: string, revision: string): Promise<string[]> {
+  const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`master-logs etcd etcd\` there tells why not; \`etcd: false\` takes it out again)`;
+  return waitForAnswer(context, what, catchUpSeconds, async () => {
+    const { etcd, seen } = await askMember(context, host);
+    if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
+    const has = revisionOf(etcd.status);
+    return BigInt(has) >= BigInt(revision) ? { done: etcd.members.map(({ id }) => id) } : { seen: `revision ${has}` };
+  });
+}

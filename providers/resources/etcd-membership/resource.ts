@@ -1,0 +1,69 @@
+/**
+ * The members of etcd (vendor's 5.2.1.4). An update moves leadership off a leaving member, removes it by id, proves the
+ * rest healthy, switches its etcd off and edits the others' ETCD_INITIAL_CLUSTER; or it joins a master's member again
+ * that it took out before. No data is deleted. delete forgets.
+ */
+import { moveLeader, stopLeader } from "../../actions/etcd/apply-leadership.ts";
+import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";
+import { removeMember, setAsideData } from "../../actions/etcd/apply.ts";
+import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
+import { faultTolerance } from "../../cluster/etcd/quorum.ts";
+import { ifReachable } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { membersDown } from "../../engine/model/change-hosts.ts";
+import { comingMembers } from "../../engine/model/joining.ts";
+import { stayingEtcd, stayingMembers } from "../../engine/model/members.ts";
+import { nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Planner } from "../../engine/model/world.ts";
+import { hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { bracketed } from "../../formats/addresses.ts";
+import { mapValues } from "../../formats/collections.ts";
+import { joinMember } from "./apply-join.ts";
+import { planMembershipIn } from "./plan-return.ts";
+import { planConfEdits, planMembership, unprovedRemoval } from "./plan.ts";
+
+const planMembers: Planner = (world, change) =>
+  nobodyLeaves(change) && comingMembers(change).length > 0
+    ? [...planJoiningHosts(world, change), ...planConfEdits(world, change)]
+    : planMembership(world, change);
+
+export const etcdMembership = {
+  type: "EtcdMembership",
+  name: "etcd",
+  /** `members`: host name → peer URL. */
+  inputs: ({ masters }) => ({ members: mapValues(masters, ({ address }) => `https://${bracketed(address)}:2380`) }),
+  outputs: ["etcd"],
+  list: "members",
+  plan: planMembers,
+  planIn: planMembershipIn,
+  brief: (steps, _world, change) => {
+    const gone = steps.flatMap((step) =>
+      step.do === "remove-member" ? [`${step.member} (${hostsInBrief([step.of], change)})`] : [],
+    );
+    const joining = steps.filter((step) => step.do === "join-member");
+    if (joining.length > 0)
+      return { what: "etcd", on: `join ${stepHostsInBrief(joining, change)}, wait until it is as far as the others` };
+    return { what: "etcd", on: gone.length > 0 ? `remove member ${gone.join(", ")}` : (steps[0]?.title ?? "") };
+  },
+  removals: () => [{ from: "the cluster", plan: planMembers }],
+  actions: {
+    "move-leader": { apply: moveLeader, changes: "members" },
+    "stop-leader": { apply: stopLeader },
+    "remove-member": { apply: removeMember, unproved: unprovedRemoval, changes: "members" },
+    "stop-etcd-service": { apply: stopEtcdService, patience: 60, changes: "members" },
+    "set-aside-data": { apply: setAsideData, changes: "host" },
+    "join-member": { apply: joinMember, patience: 60 },
+  },
+  renewsOutputs: "until a return",
+  facts: (world, change) => {
+    const members = stayingMembers(world, change);
+    const view = stayingEtcd(world, change);
+    const leader = Object.entries(members).find(([, member]) => member.id === view?.etcd.status?.leaderId)?.[0] ?? "";
+
+    const healthy = Object.keys(members).every(
+      (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
+    );
+    const mayFail = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - membersDown(change).length);
+    return healthy ? { etcd: { members, leader, faultTolerance: mayFail } } : {};
+  },
+} satisfies ResourceKind;

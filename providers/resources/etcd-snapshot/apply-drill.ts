@@ -1,0 +1,35 @@
+/** The drill as a step of a run. */
+import { backUp } from "../../backup/apply-archive.ts";
+import { drillBackups } from "../../backup/drill/apply-drill.ts";
+import { type DrillSummary, drillSummaryOf } from "../../backup/drill/report.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { stayingAs } from "../../engine/model/change-hosts.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+import { runConcurrently } from "../../remote/machine/concurrently.ts";
+
+/** Boots the set of this run; encrypted copies open with the run's own key. @throws Refusal when it does not pass */
+export async function applyDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
+  const { session, change, say } = context;
+  await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
+  const hosts = (role: "master" | "etcd"): RemoteHost[] =>
+    Object.keys(stayingAs(change, role)).map((name) => hostOfChange(context, name));
+  const { report, code = "drill-failed" } = await drillBackups({
+    archive: session.archive,
+    set: session.set,
+    master: step.master,
+    programs: change.settings.backup.programs,
+    opening: { identity: (await session.encryption())?.ownIdentity },
+    hosts: { master: hosts("master"), etcd: hosts("etcd") },
+    say,
+    warn: (text) => session.pages.log.warn(text),
+  });
+  const drill = drillSummaryOf(report);
+  if (drill.result === "not tried") throw new Refusal(code, drill.says);
+  if (drill.result === "failed") throw new Refusal("drill-failed", `the set ${drill.set} does not boot: ${drill.says}`);
+  session.record.booted(step.host, `the set ${drill.set}: ${drill.says}`);
+  say(drill.says);
+  return drill;
+}

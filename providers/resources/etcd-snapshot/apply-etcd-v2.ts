@@ -1,0 +1,55 @@
+/** etcd's v2 store, which flannel and clusters upgraded from older releases keep data in. */
+import type { BackupOptions } from "../../backup/apply-archive.ts";
+import { fetchBackup } from "../../backup/store/fetch.ts";
+import type { StoredFile } from "../../backup/store/local-archive.ts";
+import { gunzipped } from "../../backup/store/open-archive.ts";
+import { readEntries } from "../../backup/store/tar-entries.ts";
+import { checkCounts, orDiscard, parseAnswer } from "../../backup/store/verify-copy.ts";
+import { parseCounted, parseSizeAndHash } from "../../cluster/archive/script.ts";
+import type { EtcdctlVia } from "../../cluster/etcd/command.ts";
+import { v2BackupScript } from "../../cluster/etcd/snapshot-script.ts";
+import { backupPlace } from "../../formats/backup-names.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+
+/** A file that is both on the host and on this machine. */
+export interface StoredCopy extends StoredFile {
+  /** On the host. */
+  path: string;
+}
+
+export interface V2BackupOptions extends BackupOptions {
+  via: EtcdctlVia;
+  pod?: string;
+}
+
+/** How to read its keys without this program. */
+const v2RestoreCommands = [
+  "tar -xzf <file> -C <folder>; where <folder>/member/snap/db is missing: head -c -32 <etcd-snapshot of the same run> ><folder>/member/snap/db",
+  "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # on ports of its own; write its v2 keys into the cluster with etcdctl, then end it",
+];
+
+/**
+ * Packs the v2 store and copies it here. The v3 snapshot must follow it: its database must not be older.
+ * @param deadline seconds for the work on the host
+ */
+export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
+  const place = backupPlace("etcd-v2", host.name, options);
+  options.say(`${host.name}: backing up etcd's v2 store`);
+  const what = `backing up etcd's v2 store as ${place.path}`;
+  return orDiscard(host, place, async () => {
+    const { stdout } = await host.run(v2BackupScript(place, options), { what, deadline });
+    const landed = parseAnswer(host, what, () => parseSizeAndHash(stdout));
+    const counted = parseAnswer(host, what, () => parseCounted(stdout));
+    return fetchBackup(host, options, "etcd-v2", place, landed, async (arrival) => {
+      const here = { entries: 0, files: 0 };
+      await readEntries(gunzipped(await arrival.open()), {
+        each: ({ type }) => {
+          here.entries += 1;
+          if (type !== "folder") here.files += 1;
+        },
+      });
+      checkCounts(host, place, here, counted);
+      return { entries: here.entries, restore: v2RestoreCommands };
+    });
+  });
+}

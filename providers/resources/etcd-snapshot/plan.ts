@@ -1,0 +1,102 @@
+/** Plans the snapshot of etcd, and the backups of its configuration. */
+import { isEmptiedMaster } from "../../backup/in-service.ts";
+import { etcdConfigBackupStep } from "../../backup/plan.ts";
+import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
+import { clientUrl } from "../../cluster/etcd/shell.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import {
+  leavesAs,
+  leavingAs,
+  stayingAs,
+  stayingHosts,
+  stayingMasters,
+  staysAs,
+} from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { leavingMasterFacts, stayingMasterFacts } from "../../engine/model/planner.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { ownEndpoint } from "../../formats/etcd/manifest.ts";
+import { isEtcdApart } from "../../formats/roles.ts";
+import { Unanswered, refusedAt } from "../../formats/text/refusal.ts";
+import { planDrill } from "./plan-drill.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    snapshot: {
+      readonly v2: boolean;
+      readonly revision: string;
+      readonly endpoint: string;
+      readonly via: EtcdctlVia;
+      /** For `oc-exec`. */
+      readonly pod?: string;
+    };
+  }
+}
+
+/** The data of the healthy staying member with the highest revision, and /etc/etcd of each member. */
+export const planSnapshot: Planner = (world, change) => {
+  const candidates = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
+    const { etcd } = stayingMasterFacts(world, host);
+    return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
+  });
+  const newest = (a: string, b: string) => Number(BigInt(b) - BigInt(a));
+  const best = candidates.toSorted((a, b) => newest(a.status.revision, b.status.revision))[0];
+  if (best === undefined) throw new Unanswered("no healthy surviving etcd member to take a snapshot of");
+  const { endpoint, named } = snapshotEndpoint(best.host, world, change);
+  const v2 =
+    best.etcd.v2 || stayingMasters(change).some((host) => stayingMasterFacts(world, host).flanneld !== undefined);
+  const leaving = Object.keys(leavingAs(change, "etcd")).filter((host) => {
+    const facts = leavingMasterFacts(world, change, host);
+    if (facts === undefined || (leavesAs(host, change, "master") && isEmptiedMaster(facts))) return false;
+    return facts.files.etcdConf !== undefined || !isEtcdApart(stayingHosts(change));
+  });
+  const configs = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
+  const { via } = best.etcd;
+  const pod = etcdPodName(stayingMasterFacts(world, best.host).identity.hostname);
+  const scope = `snapshot of etcd at revision ${best.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;
+  return [
+    ...configs,
+    {
+      do: "snapshot",
+      host: best.host,
+      beside: true,
+      v2,
+      revision: best.status.revision,
+      endpoint,
+      via,
+      ...(via === "oc-exec" ? { pod } : {}),
+      title: `${scope}; ${describePlannedRehearsal(change)}${named || !staysAs(best.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
+      commands: [`etcdctl --endpoints ${endpoint} snapshot save /var/lib/etcd/… (${describeEtcdctlPlace(via, pod)})`],
+    },
+    ...planDrill(world, change),
+  ];
+};
+
+const etcdManifest = `${masterPaths.pods}/etcd.yaml`;
+
+/**
+ * Where etcd of a host is asked: as its manifest says, or else at its declared address.
+ * @throws Refusal when the manifest names another host
+ */
+export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {
+  const { manifest } = stayingMasterFacts(world, host).files;
+  const endpoint =
+    manifest && refusedAt(`${host}: ${etcdManifest}`, () => ownEndpoint(manifest.text, identityOf(host, change)));
+  return {
+    endpoint: endpoint ?? clientUrl(stayingAs(change, "etcd")[host] ?? ""),
+    named: endpoint !== undefined,
+  };
+}
+
+function describeEtcdctlPlace(via: EtcdctlVia, pod: string): string {
+  if (via === "host") return "etcdctl of the host";
+  return via === "master-exec" ? "in the etcd pod, by master-exec" : `in the pod ${pod}, by oc exec`;
+}
+
+/** Whether there is an etcd for the rehearsal is known only when the step runs. */
+function describePlannedRehearsal({ settings }: Change): string {
+  const { rehearsal } = settings.backup;
+  if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
+  const where = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
+  return `then restored on trial on ${where} and its keys counted`;
+}

@@ -1,0 +1,59 @@
+/** Restarts flanneld without docker. A master must be healthy again before the next host is touched. */
+import { etcdQuestions, etcdShell } from "../../cluster/etcd/shell.ts";
+import { judgeRestart, restartAloneScript, restartAloneSeconds } from "../../cluster/flannel-restart.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { scriptInParts } from "../../cluster/host/framed-output.ts";
+import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
+import { masterFacts } from "../../cluster/master/facts.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { staysAs } from "../../engine/model/change-hosts.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { Harm } from "../../remote/host/errors.ts";
+import { askHost } from "../../remote/host/host.ts";
+
+export async function restartFlannel(context: StepContext, step: Step<"restart-flannel">): Promise<void> {
+  const { host: name, spares = [] } = step;
+  if (spares.length === 0) await restartPlainly(context, name);
+  else {
+    const host = hostOfChange(context, name);
+    const { stdout } = await host.run(restartAloneScript(spares), {
+      what: "restarting flanneld",
+      deadline: restartAloneSeconds,
+    });
+    const { harm, failed } = judgeRestart(stdout, spares);
+    if (harm !== undefined) throw new Harm(`${name}: ${harm}`);
+    if (failed !== undefined) throw new Error(`${name}: ${failed}`);
+  }
+  if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
+}
+
+async function restartPlainly(context: StepContext, name: string): Promise<void> {
+  const host = hostOfChange(context, name);
+  await host.run("systemctl restart flanneld.service", { what: "restarting flanneld", deadline: 90 });
+  await waitForAnswer(context, `${name}: flanneld active`, 30, async () => {
+    const options = { what: "asking for flanneld", deadline: 20, ok: "any" } as const;
+    const { stdout } = await host.ask("systemctl is-active flanneld.service", options);
+    return stdout.trim() === "active" ? { done: undefined } : { seen: stdout.trim() };
+  });
+}
+
+/** Two masters must never be without etcd at once; a master without a member needs only its API. */
+async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
+  const hasMember = staysAs(name, context.change, "etcd");
+  const host = hostOfChange(context, name);
+  const script = scriptInParts(`${apiPortShell}${readinessShell("ready")}
+part ready ready
+${etcdShell(host.address)}
+value via $via
+${etcdQuestions}`);
+  const what = `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`;
+  await waitForAnswer(context, what, 120, async () => {
+    const options = { what: "asking etcd and the API", deadline: 90 };
+    const facts = await askHost(host, script, options, masterFacts);
+    if (!isReachable(facts)) return { seen: facts.unreachable };
+    const { etcd, etcdSeen, readiness: api } = facts;
+    if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };
+    return api.ready ? { done: undefined } : { seen: `${api.asked}: ${api.seen}` };
+  });
+}

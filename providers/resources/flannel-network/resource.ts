@@ -1,0 +1,36 @@
+/**
+ * Flannel's etcd endpoints on every host (vendor's 5.2.1.4, step 5): edited where they name a leaving host, flanneld
+ * restarted where the file changed, without docker, which requires it; masters one by one, then nodes, `flannel.atOnce`
+ * of them at a time. A node that fails or cannot be reached is left behind: it is told, kept as output `left`, and done
+ * by the next `up`. delete forgets.
+ */
+import type { HostAddresses } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { restartFlannel } from "./apply-restart.ts";
+import { planFlannelIn } from "./plan-return.ts";
+import { flannelNotWell, planFlannel, unreachableNodes } from "./plan.ts";
+import { refuseUnlearntNodes } from "./unrecorded-nodes.ts";
+
+export const flannelNetwork = {
+  type: "FlannelNetwork",
+  name: "flannel",
+  /** `nodes`: the other hosts of the cluster. */
+  inputs: ({ nodes }) => ({ nodes: addressesOf(nodes) }),
+  outputs: ["left"],
+  list: "masters",
+  also: ["nodes"],
+  asks: ["nodes"],
+  planIn: planFlannelIn,
+  plan: planFlannel,
+  refuses: ({ settings }, olds, { decision }) =>
+    decision?.knewNodes === false ? refuseUnlearntNodes((olds["nodes"] ?? {}) as HostAddresses, settings) : [],
+  brief: (steps) => ({
+    what: "flannel",
+    on: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
+  }),
+  removals: () => [{ from: "the cluster", plan: planFlannel }],
+  actions: { "restart-flannel": { apply: restartFlannel, unproved: flannelNotWell, changes: "host" } },
+  unanswered: unreachableNodes,
+} satisfies ResourceKind;

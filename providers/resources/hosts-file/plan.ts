@@ -1,0 +1,43 @@
+/** Plans the deletion of the retired hosts' entries from /etc/hosts. */
+import { judgeEntries } from "../../actions/hosts-file/verdicts.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { hostsCleanedLine } from "../../engine/ledger/ends.ts";
+import { stayingMasters, uncleanedHosts } from "../../engine/model/change-hosts.ts";
+import { fileEditStep } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { withoutEntries } from "../../formats/hosts-file.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    /** The lines have the ids of operations, which differ between a preview and its `up`. */
+    "record-cleanup": { readonly lines: readonly string[] };
+  }
+}
+
+export const planHostsCleanup: Planner = (world, change) => {
+  const edits = Object.entries(judgeEntries(world, change)).flatMap(([host, { file, verdicts }]): Step[] => {
+    const deleted = verdicts.filter(({ kept }) => kept === undefined);
+    if (deleted.length === 0) return [];
+    const names = deleted.map(({ retired }) => retired);
+    const after = withoutEntries(
+      file.text,
+      deleted.flatMap(({ entries }) => entries),
+    );
+    const title = `delete the entries of ${firstOfList(names, 5)}`;
+    return [{ ...fileEditStep(host, { before: file, after }, title, names), apart: true }];
+  });
+  return [...edits, ...planRecord(world, change)];
+};
+
+/** A cleanup is done once. An entry that somebody adds afterwards, for a new machine of that name, is not ours. */
+function planRecord({ hostsCleanup }: World, change: Change): Step[] {
+  const { ready = [], files = {} } = hostsCleanup ?? {};
+  const [host] = stayingMasters(change);
+  if (host === undefined || ready.length === 0 || !Object.values(files).every((facts) => isReachable(facts))) return [];
+  const lines = ready.flatMap((name) => uncleanedHosts(change)[name]?.id ?? []).map(hostsCleanedLine);
+  const title = `record in ${masterPaths.finished} on every master that /etc/hosts was cleaned up for ${firstOfList(ready, 5)}`;
+  return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
+}

@@ -1,0 +1,36 @@
+/**
+ * Deletes the entries of retired hosts from /etc/hosts on the declared hosts, once for each retirement. It only exists
+ * with `etcHosts: clean`. A host that fails is left behind for the next `up`. Deleting the resource changes no host.
+ * MasterReturn puts the entries back, since that has to work without this resource too.
+ */
+import { recordOnMasters, writeLinesOn } from "../../actions/apply-record-end.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { planHostsCleanup } from "./plan.ts";
+
+export const hostsFile = {
+  type: "HostsFile",
+  name: "hosts-file",
+  isEnabled: ({ etcHosts }) => etcHosts === "clean",
+  /** A cleanup that waits for the restart of the APIs is due when `restart` changes. */
+  inputs: ({ restart }) => ({ restart }),
+  list: "masters",
+  also: ["restart"],
+  retiresNodes: "until done",
+  asks: ["hostsCleanup"],
+  plan: planHostsCleanup,
+  brief: (steps, _world, change) => {
+    const edits = steps.filter((step) => step.do === "edit");
+    const names = [...new Set(edits.flatMap(({ takesOut = [] }) => takesOut))];
+    const whose = names.length > 2 ? `${names.length} retired hosts` : hostsInBrief(names, change);
+    const on = `${countedNoun(edits.length, "host")}: delete the entries of ${whose}`;
+    return { what: "/etc/hosts", on: edits.length === 0 ? "no entry to delete" : on };
+  },
+  actions: {
+    "record-cleanup": {
+      apply: (context, { lines }) => recordOnMasters(context, lines, writeLinesOn(context)),
+      changes: "members",
+    },
+  },
+} satisfies ResourceKind;

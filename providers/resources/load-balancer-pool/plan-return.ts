@@ -1,0 +1,80 @@
+/** LoadBalancerPool's part in a return: the master's server lines come back where they were, at every haproxy. */
+import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
+import { identityAtBalancer, switchableLines } from "../../cluster/haproxy/server-state.ts";
+import { ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { returningHosts, returningMasters } from "../../engine/model/change-hosts.ts";
+import { isNodeRestored, keptTextsOf } from "../../engine/model/joining.ts";
+import { answeredBalancer } from "../../engine/model/planner.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import type { HostIdentity } from "../../formats/addresses.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+import { hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { type KnownLines, knownLinesOf } from "../../formats/haproxy/remembered-lines.ts";
+import { haproxiesIn } from "../../formats/settings.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { isOutOfPool, putBackStep } from "./plan.ts";
+
+/** @throws Refusal where a haproxy would stay without a master that has not come back yet */
+export const planPoolsIn: Planner = (world, change) => {
+  const names = Object.keys(returningMasters(change));
+  const after = afterReturn(change);
+  // the steps before make their APIs ready
+  const hosts = mapValues(
+    filterKeys(world.hosts, (name) => names.includes(name)),
+    (facts) => (isReachable(facts) ? { ...facts, readiness: { ...facts.readiness, ready: true } } : facts),
+  );
+  return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
+    const lines = formerLines(balancer, world, change);
+    const { step, missing } = planBalancerReturn({ ...world, hosts }, after, balancer, lines, names);
+    for (const [name, why] of Object.entries(missing))
+      if (!isNodeRestored(name, world, change))
+        throw new Refusal(
+          "server-line-missing",
+          `${name} cannot be put back into the pools of ${balancer}: ${why}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
+          { about: `${name} ${balancer}` },
+        );
+    const putBack = (name: string): Step => putBackStep(name, balancer, change);
+    // this run disables a new machine in the file: that is undone first, so that the file is as the edit expects it
+    const keptOut = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
+    // a killed run may have left a master disabled
+    const leftOut = names.filter((name) => !keptOut.includes(name) && isOutOfPool(world, after, balancer, name));
+    return [...keptOut.map(putBack), ...(step ? [step] : []), ...leftOut.map(putBack)];
+  });
+};
+
+/** Where the masters' server lines stood, by the newest text of each file that has lines of the most masters. */
+function formerLines(balancer: string, world: World, change: Change): KnownLines {
+  const facts = answeredBalancer(world, change, balancer);
+  const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
+  const former = facts.config.withTexts(({ path, text }) => {
+    const countMasters = (copy: string): number => {
+      const config = facts.config.withTexts((file) => (file.path === path ? copy : file.text));
+      const isListed = (host: HostIdentity): boolean =>
+        hostServerEntries(config, host).some(({ file }) => file === path);
+      return unlessRefused(() => identities.filter(isListed).length) ?? 0;
+    };
+    if (countMasters(text) === identities.length) return text;
+    const texts = [text, ...keptTextsOf(balancer, path, world)];
+    const counts = texts.map(countMasters);
+    return texts[counts.indexOf(Math.max(...counts))] ?? text;
+  });
+  return knownLinesOf(former, identities);
+}
+
+/** The haproxies that would send clients to its API as soon as the port opens, before it is ready. */
+export function poolsToLeave(name: string, world: World, change: Change): string[] {
+  if (
+    returningHosts(change)[name]?.anew !== true ||
+    ifReachable(world.hosts[name])?.pods.includes("apiserver.yaml") !== false
+  )
+    return [];
+  const after = afterReturn(change);
+  return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
+    const facts = answeredBalancer(world, change, balancer);
+    const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+    // a pending reload comes first, and resets the state at run time
+    return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
+  });
+}

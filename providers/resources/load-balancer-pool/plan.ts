@@ -1,0 +1,391 @@
+/** LoadBalancerPool: server lines in and out, lost ones back, and out and in again around a restart. */
+import { adoptedServers, balancerWith } from "../../actions/pools/adopted-servers.ts";
+import { dispensableSections } from "../../actions/pools/emptied-pools.ts";
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import {
+  type PoolServer,
+  acknowledgedSections,
+  addressesAtBalancer,
+  apiLines,
+  backendOf,
+  canSetState,
+  checkCommand,
+  drainLimits,
+  editsBetween,
+  identityAtBalancer,
+  isApiLine,
+  isMaintained,
+  isServerUp,
+  peersOf,
+  runtimeCommand,
+  serviceEdits,
+  switchableLines,
+} from "../../cluster/haproxy/server-state.ts";
+import { type FileReplacement, ifReachable, isReachable } from "../../cluster/host/facts.ts";
+import { withLeaving, withStaying } from "../../engine/model/change-edits.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  keepsBalancer,
+  leavesAs,
+  leavingAs,
+  leavingHosts,
+  leavingMasters,
+  stayingHosts,
+  stayingMasters,
+} from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { leavingNodeNames } from "../../engine/model/nodes.ts";
+import { answeredBalancer, listEditInWords, nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import type { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { type FileEntry, dropHostServers, hostServerEntries, serverEntries } from "../../formats/haproxy/edit.ts";
+import { templatesIn } from "../../formats/haproxy/other-routes.ts";
+import { type KnownLines, knownLinesOf, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { addressPart } from "../../formats/haproxy/servers.ts";
+import { withRole } from "../../formats/roles.ts";
+import type { HaproxySettings } from "../../formats/settings.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { Refusal, refusedAt, unlessRefused } from "../../formats/text/refusal.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    balance: {
+      /** The load balancer as it was seen. */
+      readonly on: BalancerFacts;
+      readonly edits: readonly FileReplacement[];
+      /** Adopted masters that get their first lines. */
+      readonly added?: readonly string[];
+      /** At run time, before the edit. */
+      readonly drain: readonly PoolServer[];
+      /** `address:port` of the servers that go: their open connections are waited for. */
+      readonly peers: readonly string[];
+      /** Afterwards it must be without these, and have these UP. */
+      readonly gone: readonly PoolServer[];
+      readonly up: readonly PoolServer[];
+      /** Sections that lose their last server, as `lone-server` accepts. */
+      readonly emptied?: readonly string[];
+    };
+    "put-back": { readonly node: HostIdentity; readonly balancer: string };
+  }
+}
+
+export const putBackStep = (master: string, balancer: string, change: Change): Step => ({
+  do: "put-back",
+  host: balancer,
+  balancer,
+  node: identityOf(master, change),
+  title: `put ${master} back into the pools`,
+});
+
+/** The dropped servers that may go only while another server of their pool is UP. */
+export const serversNeedingOthers = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
+  gone.filter(({ section }) => !emptied.includes(section));
+
+/** The servers that stay must be UP. */
+export function serversNotUp(step: Step<"balance">, world: World): string | undefined {
+  const facts = world.balancers[step.host];
+  const rows = isReachable(facts) ? (facts.stats ?? []) : [];
+  const down = step.up.filter((server) => !isServerUp(rows, server));
+  return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
+}
+
+/** A name that does not resolve may be the leaving host, unless that host's line in the same pool is known. */
+function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
+  const all = allWithRole(change, "master");
+  const names = Object.keys(all).map((name) => identityAtBalancer(facts, name, change));
+  const unknown = serverEntries(facts.config).filter((entry) => {
+    const address = addressPart(entry.address);
+    const isName = address !== "" && !isIpLiteral(address) && !address.includes("$");
+    return (
+      isName &&
+      names.some((host) => isApiLine(entry, host)) &&
+      (facts.aliases[address.toLowerCase()] ?? []).length === 0
+    );
+  });
+  for (const entry of unknown.filter(({ address }) => !names.some((host) => isAddressOf(host, addressPart(address)))))
+    for (const name of leavingMasters(change)) {
+      const known = hostServerEntries(facts.config, identityAtBalancer(facts, name, change));
+      if (known.some(({ section }) => section === entry.section)) continue;
+      throw new Refusal(
+        "server-name-unresolved",
+        `${entry.file} line ${entry.line} (${entry.section}) goes to ${entry.address}, which does not resolve there, so it cannot be told whether it is ${name}; ` +
+          "mend the name, or write the address out",
+        { about: `${entry.file} line ${entry.line}` },
+      );
+    }
+}
+
+/** A name that resolves to a leaving host and to others: neither keeping nor dropping its line would be right. */
+function refuseSharedNames(facts: BalancerFacts, change: Change): void {
+  const lines = [...serverEntries(facts.config), ...templatesIn(facts.config)];
+  for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
+    const addresses = addressesAtBalancer(facts, address);
+    for (const { file, line, section, address: written } of lines) {
+      const resolved = facts.aliases[addressPart(written).toLowerCase()] ?? [];
+      const isLeavingAddress = (candidate: string) => addresses.has(canonicalAddress(candidate));
+      if (!resolved.some(isLeavingAddress) || resolved.every(isLeavingAddress)) continue;
+      throw new Refusal(
+        "server-name-shared",
+        `${file} line ${line} (${section}) goes to ${written}, which resolves there to ${resolved.join(" and ")}, ` +
+          `${name} among them; write the addresses out, or take ${name} out of that name first`,
+        { about: `${file} line ${line}` },
+      );
+    }
+  }
+}
+
+/**
+ * Adds the adopted masters' lines, drops the leaving ones', restores lost lines of working ones, and makes up for a
+ * killed run's reload. A master that still serves goes only once the adopted ones are proved UP.
+ * @param knownLines where the lines of the masters that stay stood when they were last seen
+ */
+export const planBalancer =
+  (balancer: string, knownLines: KnownLines = {}): Planner =>
+  (world, change): Step[] => {
+    const settings = change.settings.loadBalancers[balancer];
+    if (settings?.kind !== "haproxy") return [];
+    const back = mastersWithLostLines(world, change, balancer, knownLines);
+    const adopts = adoptedMasters(change).length > 0;
+    const isIdle = nobodyLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
+    if (isIdle && !adopts) return [];
+    const facts = answeredBalancer(world, change, balancer);
+    const { config, added } = refusedAt(balancer, () => adoptedServers(facts, change));
+    const pools = { balancer, settings, knownLines, back, grown: config, added };
+    if (isIdle && added.length === 0) return [];
+    const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
+    if (!isServing || (added.length === 0 && !(adopts && facts.unloaded))) return balanceSteps(pools, facts, change);
+    return [
+      ...balanceSteps({ ...pools, back: [] }, facts, withLeaving(change, {})),
+      ...balanceSteps({ ...pools, added: [] }, balancerWith(facts, config), change),
+    ];
+  };
+
+interface PoolsToPlan {
+  readonly balancer: string;
+  readonly settings: HaproxySettings;
+  readonly knownLines: KnownLines;
+  /** Masters whose lost lines come back. */
+  readonly back: readonly string[];
+  /** The configuration with the adopted masters, and those of them that it has gained. */
+  readonly grown: HaproxyConfig;
+  readonly added: readonly string[];
+}
+
+/** One edit and one reload, or nothing. */
+function balanceSteps(
+  { balancer, settings, knownLines, back, grown, added }: PoolsToPlan,
+  facts: BalancerFacts,
+  change: Change,
+): Step[] {
+  const { config, dropped, peers, takesOut, emptied } = refusedAt(balancer, () =>
+    withoutLeavingServers(grown, facts, settings, change),
+  );
+  const after = back.reduce((now, name) => withLostLines(now, facts, knownLines, name, change), config);
+  const edits = editsBetween(facts, after);
+  if (edits.length === 0 && !hasStaleServers(facts)) return [];
+  const wait = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
+  const waiting = peers.length === 0 ? [] : [wait];
+  return [
+    {
+      do: "balance",
+      host: balancer,
+      on: facts,
+      edits,
+      title: titleOf(settings, edits.length > 0, { added, takesOut, back }),
+      takesOut,
+      ...(added.length > 0 && { added }),
+      drain: canSetState(facts) ? dropped.map(serverOf) : [],
+      peers,
+      gone: dropped.map(serverOf),
+      ...(emptied.length > 0 && { emptied }),
+      up: [...expectedUp(after, facts, change), ...serversBesideNodes(facts, change).flatMap(({ others }) => others)],
+      commands: [
+        ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
+        checkCommand(facts),
+        sh`systemctl ${facts.canReload && !settings.restart ? "reload" : "restart"} ${settings.service}`,
+        ...(canSetState(facts) ? [] : waiting),
+      ],
+    },
+  ];
+}
+
+function titleOf(
+  { service, restart }: HaproxySettings,
+  edits: boolean,
+  { added, takesOut, back }: Readonly<Record<"added" | "takesOut" | "back", readonly string[]>>,
+): string {
+  const load = `${restart ? "restart" : "reload"} ${service}`;
+  if (!edits) return `${load}: it still runs without the last edit`;
+  const lines = listEditInWords({ added, dropped: takesOut }, "the pools");
+  const again = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
+  const proof = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
+  return [lines, again, load, proof].filter((part) => part !== "").join(", ");
+}
+
+function withoutLeavingServers(
+  before: HaproxyConfig,
+  facts: BalancerFacts,
+  settings: HaproxySettings,
+  change: Change,
+): { config: HaproxyConfig; dropped: PoolServer[]; peers: string[]; takesOut: string[]; emptied: readonly string[] } {
+  refuseSharedNames(facts, change);
+  refuseUnknownNames(facts, change);
+  const emptied = dispensableSections(before, facts, settings, change);
+  let config = before;
+  const dropped: PoolServer[] = [];
+  const peers: string[] = [];
+  const takesOut: string[] = [];
+  for (const name of Object.keys(leavingAs(change, "master", "node"))) {
+    const identity = identityAtBalancer(facts, name, change);
+    peers.push(...peersOf(hostServerEntries(config, identity), identity));
+    const result = dropHostServers(config, identity, change.settings.acknowledge, emptied);
+    config = result.config;
+    dropped.push(...result.dropped);
+    if (result.dropped.length > 0) takesOut.push(name);
+  }
+  return { config, dropped, peers, takesOut, emptied };
+}
+
+function hasUnloadedEdit(world: World, balancer: string): boolean {
+  const facts = world.balancers[balancer];
+  return isReachable(facts) && facts.unloaded;
+}
+
+/** Masters that stay and work, of which a pool has lost a line that can be put back. */
+function mastersWithLostLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
+  const facts = world.balancers[balancer];
+  if (Object.entries(knownLines).length === 0 || !isReachable(facts) || facts.config.files.length === 0) return [];
+  return stayingMasters(change).filter((name) => {
+    const master = world.hosts[name];
+    if (!isReachable(master) || !master.readiness.ready) return false;
+    return withLostLines(facts.config, facts, knownLines, name, change) !== facts.config;
+  });
+}
+
+/** The configuration with the master's lost lines; the very same object where there are none, or no place for them. */
+function withLostLines(
+  config: HaproxyConfig,
+  facts: BalancerFacts,
+  knownLines: KnownLines,
+  name: string,
+  change: Change,
+): HaproxyConfig {
+  return (
+    unlessRefused(() => restoreHostServers(config, knownLines, identityAtBalancer(facts, name, change)).config) ??
+    config
+  );
+}
+
+/** What cannot be put back, with the reason; one line each. */
+export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: KnownLines): string[] {
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts) || facts.config.files.length === 0) return [];
+  return stayingMasters(change).flatMap((name) => {
+    const identity = identityAtBalancer(facts, name, change);
+    try {
+      restoreHostServers(facts.config, knownLines, identity);
+      return [];
+    } catch (error) {
+      // whoever rebuilt the file has put it into other sections
+      const isElsewhere = unlessRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
+      return error instanceof Refusal && !isElsewhere ? [error.at(balancer).message] : [];
+    }
+  });
+}
+
+/**
+ * The server lines for the state; the old ones if the file is not understood. A leaving host's lines are kept until its
+ * retirement ends, since a blocked drain may put them back.
+ */
+export function rememberedLines(world: World, change: Change, balancer: string, before: KnownLines): KnownLines {
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts) || facts.config.files.length === 0) return before;
+  // a leaving master that stays as a load balancer still counts as a master here
+  const others = filterKeys(
+    stayingHosts(change),
+    (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
+  );
+  const stays = { ...leavingHosts(change), ...others };
+  const names = Object.keys(withRole(stays, "master"));
+  const identities = names.map((name) => identityAtBalancer(facts, name, change));
+  // as long as a line is lost, the place where it stood is not forgotten
+  const whole = names.every(
+    (name) => withLostLines(facts.config, facts, before, name, withStaying(change, stays)) === facts.config,
+  );
+  return whole ? (unlessRefused(() => knownLinesOf(facts.config, identities)) ?? before) : before;
+}
+
+const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, server });
+
+/** API servers of the masters that stay and take traffic. */
+const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change): PoolServer[] =>
+  stayingMasters(change).flatMap((name) =>
+    apiLines(config, identityAtBalancer(facts, name, change))
+      .filter((entry) => !entry.disabled && !entry.weightless)
+      .map(serverOf),
+  );
+
+/** Each pool in which a leaving node is UP, with the servers that stay there and are UP. */
+export function serversBesideNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
+  const linesOf = (names: readonly string[]): FileEntry[] =>
+    names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
+  const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
+  const sections = new Set(
+    linesOf(leavingNodeNames(change))
+      .filter(isUp)
+      .map(({ section }) => section),
+  );
+  if (sections.size === 0) return [];
+  const going = linesOf(Object.keys(leavingAs(change, "master", "node")));
+  const staying = serverEntries(facts.config).filter(
+    (entry) => isUp(entry) && !going.some(({ file, line }) => file === entry.file && line === entry.line),
+  );
+  return [...sections].map((section) => ({
+    section,
+    others: staying.filter((entry) => entry.section === section).map(serverOf),
+  }));
+}
+
+/** haproxy has not loaded our last edit, or runs a server that its files lack; templates hide the latter. */
+function hasStaleServers(facts: BalancerFacts): boolean {
+  if (facts.unloaded) return true;
+  if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
+  const servers = serverEntries(facts.config);
+  const backends = new Set(servers.map((entry) => backendOf(entry.section)));
+  const inFile = new Set(servers.map((entry) => `${backendOf(entry.section)}/${entry.server}`));
+  return (facts.stats ?? []).some((row) => backends.has(row.backend) && !inFile.has(`${row.backend}/${row.server}`));
+}
+
+/**
+ * How a master goes out of service there while it restarts.
+ * @throws Refusal when that cannot be done
+ */
+export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
+  const facts = answeredBalancer(world, change, balancer);
+  const node = identityAtBalancer(facts, name, change);
+  const lone = acknowledgedSections(facts, node, change);
+  if (!canSetState(facts)) {
+    serviceEdits(balancer, facts, node, true, lone);
+    return "`disabled` on its server lines, reload";
+  }
+  return switchableLines(facts.config, node)
+    .filter(({ section }) => !lone.includes(section))
+    .map((entry) => runtimeCommand(facts, entry, "drain"))
+    .join("; ");
+}
+
+/**
+ * Are the host's servers out of service, by our mark in the files or at run time?
+ * @param byMark ignore the state at run time, which may be an administrator's doing
+ */
+export function isOutOfPool(world: World, change: Change, balancer: string, name: string, byMark = false): boolean {
+  const facts = answeredBalancer(world, change, balancer);
+  const lines = switchableLines(facts.config, identityAtBalancer(facts, name, change));
+  return lines.some(
+    (entry) => entry.marked || (!byMark && !entry.weightless && isMaintained(facts.stats ?? [], entry)),
+  );
+}

@@ -1,0 +1,76 @@
+/**
+ * The masters in the pools of one haproxy (vendor's 5.2.1.3, steps 1 and 2). update drains where it can, drops the
+ * server lines of those that leave and puts lost ones of the others back, checks with `haproxy -c`, reloads, proves the
+ * others UP and the API through it, or puts everything back; delete forgets. It never leaves a pool without a server.
+ */
+import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
+import { editPools } from "../../actions/pools/apply.ts";
+import { backendOf } from "../../cluster/haproxy/server-state.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { Inputs, ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { usualApiPort } from "../../engine/model/identity.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { withPort } from "../../formats/addresses.ts";
+import { serverEntries } from "../../formats/haproxy/edit.ts";
+import type { KnownLines } from "../../formats/haproxy/remembered-lines.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { escapeControls, firstOfList } from "../../formats/text/quote.ts";
+import { planPoolsIn } from "./plan-return.ts";
+import { planBalancer, rememberedLines, serversNotUp, unrestorableLines } from "./plan.ts";
+
+const balancerIn = (inputs: Inputs): string => String(inputs["loadBalancer"]);
+const knownLinesIn = (inputs: Inputs): KnownLines => (inputs["lines"] ?? {}) as KnownLines;
+
+export const loadBalancerPool = {
+  type: "LoadBalancerPool",
+  beside: "Controllers",
+  /** `servers`: host name → `address:port` of its API. */
+  inputs: ({ masters, loadBalancers }, loadBalancer) => {
+    const entry = loadBalancers[loadBalancer];
+    const { config, service } = entry?.kind === "haproxy" ? entry : {};
+    return { servers: withPort(addressesOf(masters), usualApiPort), loadBalancer, config, service };
+  },
+  outputs: ["pools"],
+  list: "servers",
+  retiresNodes: "until done",
+  also: ["loadBalancer", "config", "service"],
+  plan: (world, change, inputs) => planBalancer(balancerIn(inputs), knownLinesIn(inputs))(world, change),
+  planIn: planPoolsIn,
+  brief: (steps, _world, change) => {
+    const on = steps.map(({ host }) => host);
+    const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
+    const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
+    const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
+    const isNodes = gone.every((name) => isLeavingNode(name, change));
+    const pools = isNodes ? escapeControls(firstOfList([...new Set(sections.map(backendOf))], 4)) : "the pools";
+    const done = [
+      ...(added.length > 0 ? [`${hostsInBrief(added, change)} into the pools`] : []),
+      ...(gone.length > 0 ? [`${hostsInBrief(gone, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
+    ];
+    return {
+      what: "balancers",
+      on: `${hostsInBrief(on, change)}: ${done.join(", ") || "lost server lines back"}, reload`,
+    };
+  },
+  removals: ({ loadBalancers }) =>
+    Object.keys(loadBalancers).map((name) => ({ from: "the cluster", foothold: "server", plan: planBalancer(name) })),
+  actions: {
+    balance: { apply: editPools, unproved: serversNotUp, changes: "host" },
+    "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
+  },
+  carry: (world, change, news, olds) => ({
+    lines: rememberedLines(world, change, balancerIn(news), knownLinesIn(olds)),
+  }),
+  learns: (inputs, { lines }) => ({ lines: { ...lines, [balancerIn(inputs)]: knownLinesIn(inputs) } }),
+  notes: (world, change, outputs) => unrestorableLines(world, change, balancerIn(outputs), knownLinesIn(outputs)),
+  renewsOutputs: "until a return",
+  facts: (world, _change, inputs) => {
+    const facts = world.balancers[balancerIn(inputs)];
+    if (!isReachable(facts) || facts.config.files.length === 0) return {};
+    const pools: Record<string, Record<string, string>> = {};
+    for (const entry of serverEntries(facts.config))
+      (pools[backendOf(entry.section)] ??= {})[entry.server] = entry.address;
+    return { pools };
+  },
+} satisfies ResourceKind;

@@ -1,0 +1,68 @@
+/**
+ * The backups of every master: /etc/origin, /etc/sysconfig, /etc/etcd and what belongs to them (vendor's 5.2.1.1).
+ * create/update take a fresh, verified set on the hosts and copy it off them; read tells when an archive is gone or
+ * altered and no later one stands for it; delete forgets, and removes no backup.
+ */
+import { backUp, withLaterArchives } from "../../backup/apply-archive.ts";
+import { leavingOutOfService } from "../../backup/in-service.ts";
+import { planBackups } from "../../backup/plan.ts";
+import { pruneStep } from "../../backup/retention.ts";
+import {
+  archiveRecordsIn,
+  findLostArchives,
+  notesOfLoss,
+  withoutLostRecords,
+} from "../../backup/store/lost-records.ts";
+import { removedHostsIn } from "../../engine/ledger/parse.ts";
+import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
+import type { Outputs, ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { filterKeys } from "../../formats/collections.ts";
+
+const findLost = (outputs: Outputs, probes: LocalProbes) =>
+  findLostArchives(
+    archiveRecordsIn(outputs["backups"]),
+    filterKeys(removedHostsIn(outputs), (_name, { roles }) => roles.includes("master")),
+    "`up` takes a fresh set of every master",
+    probes,
+  );
+
+export const masterBackup = {
+  type: "MasterBackup",
+  name: "backup",
+  /** `stamp`: another one takes a fresh set. */
+  inputs: ({ backup: { stamp } }) => ({ stamp }),
+  outputs: ["backups"],
+  list: "masters",
+  also: ["stamp"],
+  plan: (world, change) => [
+    ...planBackups(world, change),
+    pruneStep(change.settings.backup, leavingOutOfService(world, change)),
+  ],
+  brief: (steps, _world, change) => ({
+    what: "back up",
+    on: `${steps.filter((step) => step.do === "backup").length} masters, there and in ${change.settings.backup.archive}`,
+  }),
+  always: true,
+  actions: {
+    backup: {
+      apply: backUp,
+      // CertificateAuthority plans from the new holder's archives
+      changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
+      unproved: () => "a backup counts only once both copies are verified",
+    },
+  },
+  remember: (records, before) => ({
+    backups: {
+      ...withoutLostRecords(archiveRecordsIn(before["backups"]), before),
+      ...Object.fromEntries(records.map(({ step, record }) => [step.host, record])),
+    },
+  }),
+  superseded: async (outputs, probes) => {
+    const backups = await withLaterArchives(outputs["backups"], "master", probes);
+    return { backups, ...notesOfLoss(await findLost({ ...outputs, backups }, probes)) };
+  },
+  lost: async (outputs, probes) => {
+    const { renewable, final } = await findLost(outputs, probes);
+    return [...renewable, ...final];
+  },
+} satisfies ResourceKind;

@@ -1,0 +1,85 @@
+/** Makes the kubelet restart a master's API: by a new pod if the manifest can be edited, otherwise by `master-restart`. */
+import { posix } from "node:path";
+import { apiManifestPath, restartValue, withRestartAnnotation } from "../../cluster/master/restart-annotation.ts";
+import type { RestartRequest } from "../../cluster/master/slow-start.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { RemoteError } from "../../remote/host/errors.ts";
+import { type RemoteFile, encodeLike, readFile, replaceFile } from "../../remote/host/files.ts";
+import type { RemoteHost } from "../../remote/host/host.ts";
+
+/** What a restart needs, read while the API still serves. */
+export interface PreparedRestart {
+  /** The host's clock, in seconds since the epoch. */
+  readonly time: number;
+  readonly manifest: RemoteFile | undefined;
+}
+
+export async function prepareRestart(host: RemoteHost): Promise<PreparedRestart> {
+  const [clock, manifest] = await Promise.all([
+    host.ask("date +%s", { what: "reading the clock", deadline: 20 }),
+    readFile(host, apiManifestPath),
+  ]);
+  return { time: Number(/^\d{1,12}$/m.exec(clock.stdout)?.[0] ?? 0), manifest };
+}
+
+/** The exit status of `timeout`. */
+const timeoutExitCode = 124;
+
+/** Uses exactly one of the two methods. */
+export async function requestRestart(
+  context: StepContext,
+  name: string,
+  { time, manifest }: PreparedRestart,
+): Promise<RestartRequest> {
+  const host = hostOfChange(context, name);
+  context.say(`${name}: restarting the API`);
+  const obstacle = manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, time);
+  if (obstacle === undefined) return { method: "new pod", time, remark: "" };
+  context.session.pages.found(
+    `${name}: ${apiManifestPath} could not be edited (${obstacle}), so its API was restarted with master-restart`,
+  );
+  const { code, stderr } = await host.run("/usr/local/bin/master-restart api", {
+    what: "restarting api",
+    deadline: 120,
+    // master-restart gave up waiting for the container, which may still stop
+    ok: [0, timeoutExitCode],
+  });
+  const hangs = "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
+  return { method: "master-restart", time, remark: code === timeoutExitCode ? hangs : stderr.trim() };
+}
+
+/**
+ * The kubelet starts every file in its folder, so the new file is prepared elsewhere, and the old one is kept elsewhere.
+ * @returns why the manifest is unchanged; undefined once it is replaced
+ * @throws RemoteError if it is not known whether it was replaced
+ */
+async function annotateManifest(
+  { session }: StepContext,
+  host: RemoteHost,
+  manifest: RemoteFile,
+  time: number,
+): Promise<string | undefined> {
+  const text = withRestartAnnotation(manifest.text, restartValue(time, session.run));
+  if (text === undefined) return "it is not block-style YAML";
+  try {
+    await replaceFile(host, {
+      path: manifest.path,
+      expected: manifest.sha256,
+      content: encodeLike(manifest.bytes, text),
+      temporaryFolder: posix.dirname(masterPaths.pods),
+      validate: (temporary) => sh`[ "$(stat -c %d -- ${temporary})" = "$(stat -c %d -- ${manifest.path})" ]`,
+      keepAs: `${posix.dirname(masterPaths.finished)}/apiserver.yaml.before-${session.run}`,
+      deadline: 60,
+    });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
+    // if somebody else has changed the manifest, the kubelet is already replacing the pod
+    if ((await readFile(host, apiManifestPath))?.sha256 !== manifest.sha256) throw error;
+    return messageOf(error).replace(/\n[^]*/, "");
+  }
+}

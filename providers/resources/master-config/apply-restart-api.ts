@@ -1,0 +1,210 @@
+/** The APIs of masters that stay are restarted, one master at a time, out of the load balancers meanwhile. */
+import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
+import { renewalsIn } from "../../cluster/api/facts.ts";
+import { leasesProbe } from "../../cluster/api/probe.ts";
+import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/watched-leases.ts";
+import { answerParts } from "../../cluster/host/framed-output.ts";
+import { apiPortShell } from "../../cluster/host/probe.ts";
+import { isNews, lastWordsIn, lastWordsScript } from "../../cluster/master/crash-log.ts";
+import {
+  type RestartRequest,
+  backOffsScript,
+  hasCrashed,
+  isFatal,
+  parseBackOffs,
+} from "../../cluster/master/slow-start.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import {
+  askForOutput,
+  hostOfChange,
+  permitChange,
+  shortPause,
+  waitForAnswer,
+} from "../../engine/lifecycle/step-context.ts";
+import { stayingMasters } from "../../engine/model/change-hosts.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { HostIdentity } from "../../formats/addresses.ts";
+import { quote } from "../../formats/text/quote.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { redact } from "../../remote/host/errors.ts";
+import { withdrawEndpoint } from "../service-endpoints/apply.ts";
+import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
+
+/**
+ * The longest wait for a restarted API, in seconds. After `master-restart` or a crash, the kubelet's back-off lasts up
+ * to 5 min; the start itself takes up to a minute.
+ */
+export const restartSeconds = 390;
+
+/** `api` stands for the port in that master's master-config.yaml. */
+type ApiPort = number | "api";
+
+/** `/healthz/ready` of 3.11, `/readyz` of later ones; the body must say ok. */
+const readinessScript = (port: ApiPort): string =>
+  `${port === "api" ? `${apiPortShell}port=$(api_port)` : `port=${port}`}
+for p in healthz/ready readyz; do a=$(curl -sk --max-time 5 -w ' %{http_code}' "https://127.0.0.1:$port/$p"); case $a in *' 404'|*' 403') ;; *) break ;; esac; done; echo "/$p $a"`;
+
+/** Restarts the API of one staying master, which is out of every load balancer meanwhile. */
+export async function restartMaster(given: StepContext, step: Step<"restart-master">): Promise<void> {
+  // in a return, this step comes once the returning master serves
+  const context = { ...given, change: afterReturn(given.change) };
+  await awaitOtherMasters(context, step.node);
+  const prepared = await prepareRestart(hostOfChange(context, step.host));
+  await takeOutOfPools(context, step.balancers, step.node, () => controllersAreLed(context, step.host));
+  const before = await listeningProcess(context, step.host, step.port);
+  await permitChange(context);
+  await withdrawEndpoint(context, step.host);
+  await restartApi(context, step, before, prepared);
+  await putBackInAllPools(context, step.balancers, step.node);
+}
+
+/** Never two APIs away: those of all other staying masters must be ready before this one restarts. */
+async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
+  const others = stayingMasters(context.change).filter((name) => name !== node.name);
+  if (others.length === 0) return;
+  await waitForAnswer(context, "another master's API is ready", restartSeconds, async () => {
+    const answers = await Promise.all(others.map((name) => askReadiness(context, name, "api")));
+    return answers.every((answer) => answer.ready)
+      ? { done: true }
+      : { seen: answers.map((answer, n) => `${others[n] ?? ""} ${answer.seen}`).join("; ") };
+  });
+}
+
+export async function askReadiness(
+  context: StepContext,
+  host: string,
+  port: ApiPort,
+): Promise<{ ready: boolean; seen: string }> {
+  const stdout = await askForOutput(context, host, readinessScript(port), "asking for readiness", 30);
+  return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
+}
+
+/** Seconds for the old process to stop: the kubelet reads its manifests every 20 s, and waits 30 s for a container. */
+const stopSeconds = 120;
+
+/** The restart is verified by a new process that is ready. @param before the id of the process that listens */
+async function restartApi(
+  context: StepContext,
+  { host: name, port }: Step<"restart-master">,
+  before: string,
+  prepared: PreparedRestart,
+): Promise<void> {
+  const request = await requestRestart(context, name, prepared);
+  const { remark: why } = request;
+  if (request.method === "new pod" && before !== "") {
+    const seen = `the old process still listens on port ${port}; check that the node service runs there`;
+    const isStopped = async () =>
+      (await listeningProcess(context, name, port)) === before ? { seen } : { done: true };
+    await waitForAnswer(context, `${name}: the kubelet replaces the API's pod`, stopSeconds, isStopped, shortPause);
+  }
+  await withdrawEndpoint(context, name);
+  const saidLast = watchSlowStart(context, name, port, request);
+  // who listens is asked until a new process answers: it costs a host that is starting its API more than readiness
+  let [pid, isAnswering] = ["", false];
+  const readiness = await waitForAnswer(
+    context,
+    `${name}: api ready again`,
+    restartSeconds,
+    async () => {
+      if (!isAnswering) pid = await listeningProcess(context, name, port);
+      if (pid === before && pid !== "") return { seen: joinClauses(`still the old process on port ${port}`, why) };
+      if (pid === "") {
+        const words = await saidLast();
+        const quoted = words === "" ? "" : `its API said last: ${words}`;
+        return { seen: joinClauses(`nothing listens on port ${port}`, why, quoted) };
+      }
+      const answer = await askReadiness(context, name, port);
+      isAnswering = !answer.seen.endsWith("000");
+      return answer.ready ? { done: answer.seen } : { seen: answer.seen };
+    },
+    (pauses) => (pauses < 120 ? shortPause : 1),
+  );
+  context.say(`${name}: api ready (${readiness})`);
+}
+
+const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
+
+export async function listeningProcess(context: StepContext, name: string, port: number): Promise<string> {
+  const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
+  return (await askForOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
+}
+
+/** The longest wait for leading controllers, in seconds; a lease runs out after 15. */
+const takeoverSeconds = 120;
+
+/**
+ * Waits until every lease of the controllers was seen renewed: leading controllers end when their own API is away for
+ * 10 s, so the last restart may have ended them. @param name the master whose API restarts next
+ */
+export async function controllersAreLed(context: StepContext, name: string): Promise<void> {
+  const [through = ""] = stayingMasters(context.change);
+  let leases: WatchedLeases = {};
+  const what = `the controllers are led before the API of ${name} restarts`;
+  await waitForAnswer(context, what, takeoverSeconds, async () => {
+    const stdout = await askForOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
+    const now = Date.now() / 1000;
+    leases = watchLeases(leases, renewalsIn(answerParts(stdout)), now);
+    const idle = unrenewedLeases(leases, now);
+    return idle.length === 0 ? { done: true } : { seen: idle.join("; ") };
+  });
+}
+
+/** Seconds without a listener before the API's log is read; 3.11's API listens after 13 on a quiet machine. */
+const silentSeconds = 25;
+/** Seconds between two questions. */
+const questionSeconds = 10;
+
+/** So many messages of the API are shown at most. */
+const mostReports = 5;
+
+/**
+ * Reports a back-off, and shows the last log lines of an API that crashes, so that somebody can fix it during the wait.
+ * @returns a function to call whenever nothing listens; it gives those lines, or nothing while it is too early
+ */
+function watchSlowStart(context: StepContext, name: string, port: number, request: RestartRequest) {
+  const { log } = context.session.pages;
+  const started = Date.now();
+  const reported: string[] = [];
+  let [askedAt, last, isBackOffReported] = [0, "", false];
+  return async (): Promise<string> => {
+    const now = Date.now();
+    const quietSeconds = request.method === "master-restart" ? questionSeconds / 2 : silentSeconds;
+    if (now - started < quietSeconds * 1000 || now - askedAt < questionSeconds * 1000) return last;
+    askedAt = now;
+    const [words, backOffs] = await Promise.all([askLastWords(context, name), askBackOffs(context, name, request)]);
+    last = words || last;
+    const [backOff] = backOffs.slice(-1);
+    const isFaulty = hasCrashed(request, backOffs) || isFatal(last);
+    if (!isFaulty && backOff !== undefined && !isBackOffReported) {
+      isBackOffReported = true;
+      await log.page(
+        `${name}: the kubelet counts master-restart as a crash, and waits ${backOff} s before it starts the API. No action is needed.`,
+      );
+    }
+    if (isFaulty && reported.length < mostReports && isNews(last, reported.at(-1) ?? "")) {
+      reported.push(last);
+      const after = Math.round((now - started) / 1000);
+      const retry = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
+      await log.page(
+        `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  Fix that on the host.${retry} This run waits for ${restartSeconds} s in all, and continues by itself.`,
+      );
+    }
+    return last;
+  };
+}
+
+const askBackOffs = (context: StepContext, name: string, { time }: RestartRequest): Promise<number[]> =>
+  askForOutput(context, name, backOffsScript(time), "reading the kubelet's back-offs", 20).then(
+    parseBackOffs,
+    () => [],
+  );
+
+async function askLastWords(context: StepContext, name: string): Promise<string> {
+  try {
+    const stdout = await askForOutput(context, name, lastWordsScript, "asking what its API said last", 30);
+    return lastWordsIn(redact(stdout, []));
+  } catch (error) {
+    return `(its log could not be read: ${messageOf(error)})`;
+  }
+}

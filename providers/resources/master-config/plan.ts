@@ -1,0 +1,231 @@
+/** Plans the edits of the staying masters' configuration, and their restarts. */
+import { withAdoptedServers } from "../../actions/pools/adopted-servers.ts";
+import { leasesHeldBy } from "../../cluster/api/leases.ts";
+import { type FileFacts, ifReachable } from "../../cluster/host/facts.ts";
+import { apiManifestPath, restartAnnotation } from "../../cluster/master/restart-annotation.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
+import {
+  adoptedMasters,
+  allWithRole,
+  hasOperation,
+  stayingHosts,
+  stayingMasters,
+} from "../../engine/model/change-hosts.ts";
+import { identityOf } from "../../engine/model/identity.ts";
+import { clientUrlBeside, comingMembers, noProxyItems } from "../../engine/model/joining.ts";
+import {
+  type EditedList,
+  type ListEditor,
+  editedList,
+  fileEditStep,
+  isAtRest,
+  listEditInWords,
+  nobodyEverLeft,
+  nobodyLeaves,
+  stayingMasterFacts,
+} from "../../engine/model/planner.ts";
+import { faultOnMaster } from "../../engine/model/read-back.ts";
+import { isApiOlderThanConfig, isRestartUnderWay, knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
+import { afterReturn } from "../../engine/model/returns.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import type { HostIdentity } from "../../formats/addresses.ts";
+import {
+  addClientUrl,
+  addNoProxy,
+  clientUrls,
+  dropMaster,
+  dropNoProxy,
+  isEtcdUrl,
+  masterCountOf,
+} from "../../formats/master-config.ts";
+import { haproxiesIn } from "../../formats/settings.ts";
+import { Unanswered, unlessRefused } from "../../formats/text/refusal.ts";
+import { describeTakeOut, isOutOfPool, putBackStep } from "../load-balancer-pool/plan.ts";
+import { withdrawCommands } from "../service-endpoints/plan.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "restart-master": {
+      readonly node: HostIdentity;
+      /** Where its API listens. */
+      readonly port: number;
+      /** It is taken out of these while its API restarts. */
+      readonly balancers: readonly string[];
+    };
+  }
+}
+
+/** Why what was restarted does not serve. */
+export const apiNotServing = (step: Step<"restart-master">, world: World): string | undefined =>
+  faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
+    ready ? undefined : `its API is not ready (${asked}: ${seen})`,
+  );
+
+/** A return does not finish a pending restart. These masters are restarted by the run after it. */
+export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
+  hasOperation(change, "return") && change.settings.restart === "now" && !nobodyEverLeft(afterReturn(change))
+    ? stayingMasters(change).filter((host) => {
+        const facts = ifReachable(world.hosts[host]);
+        return facts !== undefined && isApiOlderThanConfig(facts);
+      })
+    : [];
+
+/** Our mark in a file shows that a run has left the master out, also if the state of that run is lost. */
+const markedOutSteps = (host: string, world: World, change: Change): Step[] =>
+  haproxyNames(change)
+    .filter((balancer) => unlessRefused(() => isOutOfPool(world, change, balancer, host, true)))
+    .map((balancer) => putBackStep(host, balancer, change));
+
+/**
+ * The order of restarts. Leading controllers exit when their own API is away for 10 s, so masters without a lease come
+ * first: the leases move once at most.
+ */
+export function mastersInRestartOrder(world: World, change: Change): string[] {
+  const rank = (host: string): number => {
+    const facts = ifReachable(world.hosts[host]);
+    return facts && isRestartUnderWay(facts)
+      ? -1
+      : leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host).length;
+  };
+  return stayingMasters(change).toSorted((first, second) => rank(first) - rank(second));
+}
+
+/** A file that is newer than its API would make the next plan restart that API. */
+export const keepingFileTime = (step: Step): Step =>
+  step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
+
+/** Edits master-config.yaml and master.env and restarts the API, one master after the other. */
+export const planMasterConfig: Planner = (world, change) => {
+  // an API that has not read its edited file yet is restarted however long ago somebody left
+  if (nobodyEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
+    return stayingMasters(change).flatMap((host) => markedOutSteps(host, world, change));
+  const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
+  // those that a killed run left out come first: the others can only go while they are in service
+  return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
+};
+
+/** After a return or a rejoin, the ledger no longer shows that anybody left. */
+function needsRestartAnyway(host: string, world: World, change: Change): boolean {
+  const facts = ifReachable(world.hosts[host]);
+  return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
+}
+
+function planOnMaster(host: string, world: World, change: Change): { back: Step[]; steps: Step[] } {
+  const facts = stayingMasterFacts(world, host);
+  const { masterConfig, masterEnv } = facts.files;
+  if (masterConfig === undefined)
+    throw new Unanswered(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
+  const config = configStep(host, masterConfig, world, change);
+  const env = masterEnv && envStep(host, masterEnv, change);
+  const edits = [...(config ? [config] : []), ...(env ? [env] : [])];
+  // a running API works without the endpoint of a member that rejoins
+  const onlyAddsMember = nobodyLeaves(change) && adoptedMasters(change).length === 0;
+  // the controllers never speak to etcd, and need no restart: origin pkg/cmd/server/start/start_master.go
+  const isOutdated =
+    (edits.length > 0 && !onlyAddsMember) ||
+    (isApiOlderThanConfig(facts) && !nobodyEverLeft(change)) ||
+    knowsTooFewMembers(facts, change, config !== undefined);
+  const restarts =
+    isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
+  const restart = restarts ? restartStep(host, world, change) : undefined;
+  // a killed run may have left it out of a pool; a restart out of its pools puts it back afterwards
+  const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, isAtRest(change));
+  const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
+  return {
+    back: out.map((balancer) => putBackStep(host, balancer, change)),
+    steps: [...(onlyAddsMember ? edits.map(keepingFileTime) : edits), ...(restart ? [restart] : [])],
+  };
+}
+
+/** The annotation's value is chosen when the step runs, so it is not part of the plan. */
+const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifestPath}   # if that file cannot be edited: master-restart api`;
+
+export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
+  const hasOthers = stayingMasters(change).length > 1;
+  // the only master cannot leave its pools: its API is away while it restarts, as Preflight says
+  const around = hasOthers ? haproxyNames(change) : [];
+  const pools = withAdoptedServers(world, change);
+  const held = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
+  return {
+    do: "restart-master",
+    host,
+    node: identityOf(host, change),
+    port: stayingMasterFacts(world, host).apiPort,
+    balancers: around,
+    title: `restart api, ${around.length === 0 ? "" : `out of ${around.join(", ")} meanwhile, `}and wait until ready`,
+    commands: [
+      ...around.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
+      ...(hasOthers ? [withdrawCommands(stayingHosts(change)[host]?.address ?? host)] : []),
+      annotateCommand,
+      ...around.map((name) => `${name}: put back, proved UP`),
+    ],
+    ...(held.length > 0 &&
+      hasOthers && { notes: [`after the others, since its controllers lead: ${held.join(", ")}`] }),
+  };
+}
+
+/**
+ * etcdClientInfo.urls. Dropping a host also sets masterCount.
+ * @param othersThan the hosts whose URLs must not be taken for those of the named one
+ */
+export const clientUrlsEditor = (world: World, change: Change, othersThan: (name: string) => string[]): ListEditor => ({
+  add: (text, name) => {
+    const url = clientUrlBeside(clientUrls(text), name, world, change);
+    return url === undefined ? text : addClientUrl(text, url);
+  },
+  drop: (text, name) => {
+    const after = dropMaster(text, identityOf(name, change), stayingMasters(change).length, othersThan(name));
+    return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
+  },
+});
+
+export const noProxyEditor = (change: Change): ListEditor => ({
+  add: (text, name) => addNoProxy(text, (items) => noProxyItems(items, name, change)),
+  drop: (text, name) => dropNoProxy(text, identityOf(name, change)),
+});
+
+function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
+  const editor = clientUrlsEditor(world, change, (name) => otherHostsThan(name, change));
+  const list = editedList(host, file, change, { ...editor, coming: comingMembers(change) });
+  return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
+}
+
+function envStep(host: string, file: FileFacts, change: Change): Step | undefined {
+  const list = editedList(host, file, onlyLeavingAs(change, "master"), {
+    ...noProxyEditor(change),
+    coming: adoptedMasters(change),
+  });
+  return list && fileEditStep(host, list.edit, listEditInWords(list, "NO_PROXY"), list.dropped);
+}
+
+/** One sentence for each staying master that is known to be out of pools, as after a failed restart. */
+export const mastersOutOfPools = (world: World, change: Change): string[] =>
+  stayingMasters(change).flatMap((host) => {
+    const out = haproxyNames(change).filter((name) =>
+      unlessRefused(() => isOutOfPool(world, change, name, host, isAtRest(change))),
+    );
+    return out.length === 0
+      ? []
+      : [`${host} is out of the pools of ${out.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
+  });
+
+const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));
+
+const otherHostsThan = (leaving: string, change: Change): string[] =>
+  Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);
+
+/** Masters whose APIs still run with the list that names a host that left, since `restart` is `later`. */
+export function mastersAwaitingRestart(world: World, change: Change): string[] {
+  if (change.settings.restart === "now") return [];
+  const now = { ...change, settings: { ...change.settings, restart: "now" as const } };
+  return planMasterConfig(world, now).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
+}
+
+/** What the edit did, and nothing besides. */
+function describeConfigEdit(list: EditedList): string {
+  const [old, now] = [list.edit.before.text, list.edit.after].map(masterCountOf);
+  const parts = [listEditInWords(list, "etcdClientInfo.urls"), old === now ? "" : `masterCount ${now ?? ""}`];
+  return parts.filter((part) => part !== "").join(", ");
+}

@@ -1,0 +1,50 @@
+/**
+ * etcdClientInfo.urls, masterCount and NO_PROXY of the masters that stay (vendor's 5.2.1.4, step 2). update edits and
+ * restarts the APIs, one master after the other, those whose controllers lead last, each out of every load balancer
+ * meanwhile and ready before the next. delete forgets. It never restarts the only ready API.
+ */
+import { leasesHeldBy } from "../../cluster/api/leases.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { leavingMasters } from "../../engine/model/change-hosts.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { restartMaster } from "./apply-restart-api.ts";
+import { planMasterConfigIn } from "./plan-return.ts";
+import { apiNotServing, planMasterConfig } from "./plan.ts";
+
+export const masterConfig = {
+  type: "MasterConfig",
+  name: "master-config",
+  /** `restart` is an input only while it is `later`, so that going back to `now` is an update. */
+  inputs: ({ restart }) => (restart === "later" ? { restart } : {}),
+  list: "masters",
+  also: ["restart"],
+  plan: planMasterConfig,
+  planIn: planMasterConfigIn,
+  brief: (steps, world, change) => {
+    const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
+    const out = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
+    const on = stepHostsInBrief(steps, change);
+    const turns = restarts.length > 1 ? `, one by one${leaderNote(world, change)}` : "";
+    return {
+      what: restarts.length > 0 ? "restart API" : "masters",
+      on: `${on}${turns}${out.length === 0 ? "" : `, out of ${hostsInBrief(out, change)} meanwhile`}`,
+    };
+  },
+  removals: () => [{ from: "the cluster", plan: planMasterConfig }],
+  actions: {
+    "restart-master": {
+      apply: restartMaster,
+      unproved: apiNotServing,
+      patience: 90,
+      changes: "host, cluster and balancers",
+    },
+  },
+} satisfies ResourceKind;
+
+/** While a master that leaves leads the controllers, nobody knows who will after it. */
+function leaderNote({ cluster }: World, change: Change): string {
+  const leases = isReachable(cluster) ? cluster.controllers : {};
+  return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";
+}

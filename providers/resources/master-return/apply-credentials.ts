@@ -1,0 +1,47 @@
+/** Puts credentials that were destroyed on a master back, from its archive on this machine. */
+import { posix } from "node:path";
+import { belongsInHome, placeOnHost } from "../../backup/collect-credentials.ts";
+import { putBackFiles, readBackup } from "../../backup/restore/apply.ts";
+import { packedInTar, readVerifiedFiles } from "../../backup/store/master-archives.ts";
+import { openingBy } from "../../backup/store/open-archive.ts";
+import { largestCredential } from "../../cluster/credentials/paths.ts";
+import { putBackInHomeScript } from "../../cluster/credentials/restore-scripts.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { formatSkippedKubeconfigs } from "./plan-host.ts";
+
+/**
+ * Only on the machine that the archive is of, and never in place of a file that is there.
+ * @param root in front of every path, for tests
+ */
+export async function restoreCredentials(
+  context: StepContext,
+  step: Pick<Step<"restore-credentials">, "host" | "archive" | "paths">,
+  root = "",
+): Promise<void> {
+  const { session, change, say } = context;
+  const host = hostOfChange(context, step.host);
+  const backup = await readBackup(step.archive, openingBy(change.settings.backup.identity));
+  const archived = await readVerifiedFiles(backup, step.paths, change.settings, largestCredential);
+  const own = archived.filter((file) => !belongsInHome(file));
+  const { machineId, files, differences } = await placeOnHost(host, own, root);
+  if (machineId !== backup.machineId)
+    throw new Refusal("return-other-machine", `${step.archive} is not of the machine that answers for ${step.host}`);
+  await putBackFiles(host, {
+    backup,
+    opening: {},
+    packed: await packedInTar(files),
+    differences: differences.filter(({ state }) => state === "new"),
+    folder: root + posix.join(change.settings.backup.directory, step.host),
+    run: session.set,
+    root,
+  });
+  for (const { entry, bytes } of archived.filter(belongsInHome)) {
+    const options = { what: `putting back /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
+    const { stdout } = await host.run(putBackInHomeScript(entry, root), options);
+    if (!/^restored$/m.test(stdout)) say(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);
+  }
+}

@@ -1,0 +1,78 @@
+/** Removes a returning master's stale CNI file, and waits until OpenShift SDN works there. */
+import { probeSdnPods } from "../../checks/collect-sdn.ts";
+import { ocEnvironment } from "../../cluster/api/oc-environment.ts";
+import { sdnNamespace } from "../../cluster/api/sdn.ts";
+import { sdnCniFile } from "../../cluster/sdn-files.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { escapeControls, sh } from "../../formats/text/quote.ts";
+import { askHost } from "../../remote/host/host.ts";
+import type { SdnHost } from "./network.ts";
+
+/** Seconds for the SDN's pods to start and set up the network. */
+const networkSeconds = 300;
+
+/**
+ * Only an `sdn` container that starts writes the file. It is therefore kept if the Node still has its pod, whose
+ * container may be running, and if the cluster has no `sdn` pods at all.
+ */
+export async function removeStaleCniFile(context: StepContext, { name, through }: SdnHost): Promise<void> {
+  const { pods } = await waitForAnswer(
+    context,
+    "the SDN's pods are listed",
+    60,
+    async () => {
+      const facts = await probeSdnPods(hostOfChange(context, through));
+      return "unknown" in facts ? { seen: facts.unknown } : { done: facts };
+    },
+    2,
+  );
+  if (pods.length === 0 || pods.some(({ node }) => node === nodeNameOf(name, context.change))) return;
+  await permitChange(context);
+  await hostOfChange(context, name).run(sh`rm -f ${sdnCniFile}`, { what: "removing the stale CNI file", deadline: 30 });
+}
+
+/** The pod has no readiness probe, so the CNI file must be there too. */
+export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
+  const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
+  await waitForAnswer(
+    context,
+    `the pod network of ${sdn.name} works (${hint})`,
+    networkSeconds,
+    async () => {
+      const seen = await findNetworkFault(context, sdn);
+      return seen === undefined ? { done: true } : { seen };
+    },
+    2,
+  );
+}
+
+async function findNetworkFault(context: StepContext, { name, through }: SdnHost): Promise<string | undefined> {
+  const facts = await probeSdnPods(hostOfChange(context, through));
+  if ("unknown" in facts) return facts.unknown;
+  // without any such pod, something else runs the network
+  if (facts.pods.length === 0) return undefined;
+  const pod = facts.pods.find(({ node }) => node === nodeNameOf(name, context.change));
+  if (pod === undefined) return "its Node has no sdn pod";
+  if (!pod.ready) return `the pod ${escapeControls(pod.name)} is not ready`;
+  const hasFile = await succeeds(context, name, sh`[ -s ${sdnCniFile} ]`, "checking the CNI file");
+  return hasFile ? undefined : `the pod ${escapeControls(pod.name)} has not written ${sdnCniFile}`;
+}
+
+/**
+ * A running API gets requests from the `kubernetes` service and from every load balancer that lists it. But where the
+ * cluster's name resolves to each master itself, no `sdn` pod can start before the local API does.
+ */
+export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost): Promise<void> {
+  const query = `${ocEnvironment} oc --config=/etc/origin/node/node.kubeconfig --request-timeout=10s get --raw /version`;
+  if (await succeeds(context, sdn.name, `${query} || ${query}`, "querying the API as the kubelet does"))
+    await awaitNetwork(context, sdn);
+  else context.say(`the kubelet of ${sdn.name} reaches no API yet, so its pod network is checked after its API starts`);
+}
+
+async function succeeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {
+  const script = `{ ${command}; } >/dev/null 2>&1 && echo yes`;
+  const isYes = (stdout: string): boolean => stdout.split("\n").includes("yes");
+  return (await askHost(hostOfChange(context, host), script, { what, deadline: 60 }, isYes)) === true;
+}

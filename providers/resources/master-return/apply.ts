@@ -1,0 +1,114 @@
+/** Switches a retired master on again: node service, static pods, Node. */
+import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
+import { moveManifestBack } from "../../actions/static-pods/apply.ts";
+import { probeEgress } from "../../checks/dependents/collect.ts";
+import type { EgressFacts } from "../../cluster/api/egress.ts";
+import type { ClusterNode } from "../../cluster/api/facts.ts";
+import { patchSubnetWords } from "../../cluster/api/host-egress.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import {
+  hostOfChange,
+  ocAsAdmin,
+  permitChange,
+  queryNodes,
+  waitForAnswer,
+} from "../../engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { askReadiness, listeningProcess, restartSeconds } from "../master-config/apply-restart-api.ts";
+import { awaitNetwork, awaitNetworkBeforeApi, removeStaleCniFile } from "./apply-network.ts";
+import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
+
+/** Seconds for a kubelet to register, and for its network to come up. */
+const nodeSeconds = 300;
+
+/** The start ends only once the kubelet is up: no member is added whose pod nobody would start. */
+export async function startNodeService(
+  context: StepContext,
+  { host, unit, first, sdn }: Step<"start-node-service">,
+): Promise<void> {
+  if (first !== undefined) await prepareFirstStart(context, host, first);
+  if (sdn !== undefined) await removeStaleCniFile(context, sdn);
+  const script = sh`systemctl enable ${`${unit}.service`} 2>&1 && systemctl start ${`${unit}.service`} 2>&1`;
+  await hostOfChange(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
+}
+
+/** Waits until the port is listened on, and an API until it is ready too. */
+export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
+  const { host, manifest, port, sdn } = step;
+  if (sdn !== undefined) {
+    await awaitNetworkBeforeApi(context, sdn);
+    await permitChange(context);
+  }
+  await moveManifestBack(context, host, manifest);
+  const isApi = manifest === "apiserver.yaml";
+  const logs = `\`master-logs ${isApi ? "api api" : "controllers controllers"}\` there tells why not`;
+  await waitForAnswer(
+    context,
+    `${host}: ${isApi ? "API ready" : "controllers running"} (${logs})`,
+    restartSeconds,
+    async () => {
+      if ((await listeningProcess(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
+      const answer = isApi ? await askReadiness(context, host, port) : { ready: true, seen: "" };
+      return answer.ready ? { done: true } : { seen: answer.seen };
+    },
+  );
+}
+
+/** Taints come first, to keep pods off; the last command notes on the Node that all is put back. */
+export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
+  const run = async (words: readonly string[]): Promise<void> => {
+    await permitChange(context);
+    const options = { what: `putting the Node ${step.node} back`, deadline: 60 };
+    await hostOfChange(context, step.host).run(ocAsAdmin(words), options);
+  };
+  await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
+  for (const words of step.first) await run(words);
+  if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
+  await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
+  if (step.egress !== undefined) {
+    const called = nodeNameOf(step.node, context.change);
+    const { patch, taken } = planEgressRestore(called, step.egress, await awaitSubnet(context, step.host, called));
+    for (const ip of taken) context.say(formatTakenIp(ip));
+    if (patch !== undefined) await run(patchSubnetWords(called, patch));
+  }
+  if (step.isNewMachine) await checkPortsAndDns(context, step.node, step.host);
+  await run(step.last);
+}
+
+const awaitNode = (
+  context: StepContext,
+  step: Step<"restore-node">,
+  what: string,
+  isSo: (node: ClusterNode) => boolean,
+): Promise<boolean> =>
+  waitForAnswer(
+    context,
+    `the Node ${step.node} ${what}`,
+    nodeSeconds,
+    async () => {
+      const nodes = await queryNodes(context, step.host).catch(messageOf);
+      if (typeof nodes === "string") return { seen: nodes };
+      const node = nodes.find(({ name }) => name === step.node);
+      return node && isSo(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
+    },
+    2,
+  );
+
+/** The SDN's controller creates a HostSubnet for each new Node. A cluster without any has left the SDN since. */
+const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
+  waitForAnswer(
+    context,
+    `the Node ${node} has a HostSubnet`,
+    nodeSeconds,
+    async () => {
+      const facts = await probeEgress(hostOfChange(context, host));
+      if ("unknown" in facts) return { seen: facts.unknown };
+      return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
+        ? { done: facts }
+        : { seen: "it has none" };
+    },
+    2,
+  );

@@ -1,0 +1,125 @@
+/** Prepares a new machine for the first start of its node service, and checks its ports and DNS. */
+import type { StepContext } from "../../../engine/lifecycle/session.ts";
+import { hostOfChange, permitChange, waitForAnswer } from "../../../engine/lifecycle/step-context.ts";
+import { returningHosts } from "../../../engine/model/change-hosts.ts";
+import { escapeControls, sh } from "../../../formats/text/quote.ts";
+import { Refusal, messageOf } from "../../../formats/text/refusal.ts";
+import { parseUnitProperties } from "../../../formats/unit-properties.ts";
+import { unknownOutcomes } from "../../../remote/host/errors.ts";
+import { askHost } from "../../../remote/host/host.ts";
+import {
+  type FirstStart,
+  clusterDnsName,
+  firstStartScript,
+  notePrefix,
+  reloadUnitsCommand,
+  restartNetworkManagerCommand,
+  secondaryPorts,
+} from "./first-start.ts";
+
+export async function prepareFirstStart(context: StepContext, name: string, first: FirstStart): Promise<void> {
+  const host = hostOfChange(context, name);
+  await host.run(reloadUnitsCommand, { what: "reloading systemd's units", deadline: 120 });
+  if (first.restartsNetworkManager) await restartNetworkManager(context, name);
+  await permitChange(context);
+  const options = { what: "applying the restored settings", deadline: 600 };
+  const { stdout } = await host.run(firstStartScript(first.commands), options);
+  const notes = stdout.split("\n").filter((line) => line.startsWith(notePrefix));
+  for (const note of notes.slice(0, first.commands.length))
+    context.session.pages.found(`${name}: ${escapeControls(note.slice(notePrefix.length, 300))}`);
+  await requireOpenPorts(context, name, first);
+  await permitChange(context);
+}
+
+const showNetworkManager = "systemctl show -p ActiveState -p ActiveEnterTimestampMonotonic NetworkManager.service";
+
+/** The unit is active before its devices are configured. A device that never comes up must not block the run. */
+const awaitDevices = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
+
+async function restartNetworkManager(context: StepContext, name: string): Promise<void> {
+  const host = hostOfChange(context, name);
+  const readState = async () => {
+    const { stdout } = await host.ask(showNetworkManager, { what: "checking NetworkManager", deadline: 20 });
+    const properties = parseUnitProperties(stdout);
+    return { state: properties.get("ActiveState") ?? "", since: properties.get("ActiveEnterTimestampMonotonic") };
+  };
+  const before = await readState();
+  if (before.state !== "active") return;
+  await host
+    .run(restartNetworkManagerCommand, { what: "restarting NetworkManager", deadline: 20 })
+    .catch((error: unknown) => {
+      // the restart may cut the connection before the answer arrives
+      if (unknownOutcomes(error).length === 0) throw error;
+    });
+  const askRestarted = async (): Promise<{ done: true } | { seen: string }> => {
+    const { state, since } = await readState();
+    if (state !== "active") return { seen: `it is ${escapeControls(state.slice(0, 40))}` };
+    if (since === before.since) return { seen: "it has not restarted" };
+    await host.ask(awaitDevices, { what: "waiting for NetworkManager's devices", deadline: 45 });
+    return { done: true };
+  };
+  await waitForAnswer(
+    context,
+    `${name} answers again, and NetworkManager has restarted (check \`journalctl -u NetworkManager\` on its console)`,
+    180,
+    () => askRestarted().catch((error: unknown) => ({ seen: messageOf(error) })),
+  );
+}
+
+/** Prints what becomes of a connection to each port. */
+export const knockScript = (address: string, ports: readonly number[]): string =>
+  sh`for port in ${ports.map(String)}; do
+  said=$(LC_ALL=C timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"' ${address} "$port" 2>&1) && said=open
+  case $said in open) echo "$port open" ;; *"Connection refused"*) echo "$port free" ;; *) echo "$port shut" ;; esac
+done`;
+
+const addressOf = ({ change }: StepContext, name: string): string => returningHosts(change)[name]?.address ?? name;
+
+async function knock(context: StepContext, name: string, from: string, ports: readonly number[]): Promise<string[]> {
+  const options = { what: `trying the ports of ${name}`, deadline: 60 };
+  const { stdout } = await hostOfChange(context, from).ask(knockScript(addressOf(context, name), ports), options);
+  return stdout.split("\n");
+}
+
+/** A member that the others cannot reach would count against the quorum, so this is verified before etcd is touched. */
+async function requireOpenPorts(context: StepContext, name: string, { from, ports }: FirstStart): Promise<void> {
+  const [address, answers] = [addressOf(context, name), await knock(context, name, from, ports)];
+  const open = ports.filter((port) => answers.includes(`${port} open`));
+  if (open.length > 0)
+    throw new Refusal(
+      "return-occupied",
+      `${from} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
+    );
+  const shut = ports.filter((port) => !answers.includes(`${port} free`));
+  if (shut.length > 0)
+    throw new Refusal(
+      "return-firewall",
+      `${from} does not get through to ${name} (${address}) on port ${shut.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
+    );
+}
+
+/** The SDN's DNS server may start a moment after the network. */
+export const resolveScript = (tries: number): string =>
+  sh`left=${tries}; until timeout 5 getent hosts ${clusterDnsName} >/dev/null; do
+  left=$((left - 1)); [ "$left" -gt 0 ] || { echo unresolved; exit; }; sleep 2
+done; echo resolved`;
+
+/** Reports as notes what does not work on the running master. Never throws. @param from a remaining master */
+export async function checkPortsAndDns(context: StepContext, name: string, from: string): Promise<void> {
+  const ports = secondaryPorts.map(({ port }) => port);
+  const answers = await knock(context, name, from, ports).catch(messageOf);
+  if (typeof answers === "string")
+    context.session.pages.found(`the ports ${ports.join(", ")} of ${name} could not be checked: ${answers}`);
+  else
+    for (const { port, use } of secondaryPorts.filter((each) => answers.includes(`${each.port} shut`)))
+      context.session.pages.found(`${from} cannot reach port ${port} of ${name}: open it in the firewall, for ${use}`);
+  const resolve = (host: string, tries: number) =>
+    askHost(hostOfChange(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
+      stdout.trim(),
+    );
+  // a cluster may have another domain, or hosts that do not use its DNS
+  if ((await resolve(from, 1)) === "resolved" && (await resolve(name, 5)) === "unresolved")
+    context.session.pages.found(
+      `${clusterDnsName} resolves on ${from}, but not on ${name}: check /etc/resolv.conf and dnsmasq there, or it cannot pull from the cluster's registry`,
+    );
+}

@@ -1,0 +1,85 @@
+/** Makes an empty machine the master that an archive is of. */
+import { posix } from "node:path";
+import { removeMember } from "../../../actions/etcd/apply.ts";
+import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
+import { differencesOn } from "../../../backup/new-machine/collect.ts";
+import { entriesToRestore, hasApiManifest, manifestPaths } from "../../../backup/new-machine/files.ts";
+import { type Restoration, putBackFiles } from "../../../backup/restore/apply.ts";
+import { linksList, linksScript } from "../../../backup/restore/script.ts";
+import { archivesOfMaster, packedInTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
+import { openingBy } from "../../../backup/store/open-archive.ts";
+import { masterPaths } from "../../../cluster/paths.ts";
+import type { StepContext } from "../../../engine/lifecycle/session.ts";
+import { hostOfChange } from "../../../engine/lifecycle/step-context.ts";
+import { returningHosts } from "../../../engine/model/change-hosts.ts";
+import { afterReturn } from "../../../engine/model/returns.ts";
+import type { Step } from "../../../engine/model/step.ts";
+import type { Settings } from "../../../formats/settings.ts";
+import { Refusal } from "../../../formats/text/refusal.ts";
+import type { RemoteHost } from "../../../remote/host/host.ts";
+import { losingMember } from "./plan.ts";
+
+export async function putMasterOnMachine(context: StepContext, step: Step<"restore-master">): Promise<void> {
+  const { session, change } = context;
+  await unpackMaster(hostOfChange(context, step.host), step, {
+    settings: change.settings,
+    machine: returningHosts(change)[step.host]?.machine ?? "",
+    run: session.set,
+  });
+}
+
+interface UnpackOptions extends Pick<Restoration, "run" | "root"> {
+  readonly settings: Settings;
+  /** The id of the only machine that may get the files. */
+  readonly machine: string;
+}
+
+/** The API's manifest comes last: as long as it is missing, the next run puts the archive back again. */
+export async function unpackMaster(
+  host: RemoteHost,
+  { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,
+  { settings, machine, run, root = "" }: UnpackOptions,
+): Promise<void> {
+  const { listed = [] } =
+    (await archivesOfMaster(posix.dirname(archive))).find((each) => each.archive === archive) ?? {};
+  const { backup, files } = await readArchivedFiles(
+    archive,
+    manifestPaths.filter((path) => listed.includes(path)),
+    settings,
+  );
+  const entries = entriesToRestore(backup.entries, paths);
+  const { machineId, differences } = await differencesOn(host, entries, root);
+  if (machineId !== machine)
+    throw new Refusal(
+      "return-other-machine",
+      `${host.name} gets no files: its machine id is ${machineId}, not ${machine}`,
+    );
+  const place = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
+  await putBackFiles(host, { ...place, opening: openingBy(settings.backup.identity), differences });
+  const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
+  const stdin = linksList([...new Set(folders), ...entries.links], run);
+  await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });
+  // of a manifest that is there twice, the one that ran
+  const byName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
+  const manifests = [...byName]
+    .toSorted(([a], [b]) => Number(hasApiManifest([a])) - Number(hasApiManifest([b])))
+    .map(([name, { entry, bytes }]) => ({
+      entry: { ...entry, path: `${masterPaths.disabled.slice(1)}/${name}` },
+      bytes,
+    }));
+  for (const manifest of manifests) {
+    const seen = await differencesOn(host, { folders: [], files: [manifest.entry] }, root);
+    await putBackFiles(host, {
+      ...place,
+      opening: {},
+      packed: await packedInTar([manifest]),
+      differences: seen.differences,
+    });
+  }
+}
+
+export const takeOutUntilReady = (context: StepContext, { balancers, node }: Step<"take-out">): Promise<void> =>
+  takeOutOfPools({ ...context, change: afterReturn(context.change) }, balancers, node);
+
+export const removeLostMember = (context: StepContext, step: Step<"remove-lost-member">): Promise<void> =>
+  removeMember({ ...context, change: losingMember(step.of, context.change) }, { ...step, do: "remove-member" });

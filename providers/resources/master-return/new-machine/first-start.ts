@@ -1,0 +1,108 @@
+/** Plans what openshift-ansible does on a host before its node service first starts, and what is checked afterwards. */
+import { ifReachable } from "../../../cluster/host/facts.ts";
+import type { MasterFacts } from "../../../cluster/master/facts.ts";
+import { controllersPod, masterPaths, staticPodManifests } from "../../../cluster/paths.ts";
+import { returningHosts, stayingMasters } from "../../../engine/model/change-hosts.ts";
+import { hostApiPort, identityOf } from "../../../engine/model/identity.ts";
+import type { Change, World } from "../../../engine/model/world.ts";
+import { hasRole } from "../../../formats/roles.ts";
+import { sh } from "../../../formats/text/quote.ts";
+
+/** What is done on a new machine before its node service starts. */
+export interface FirstStart {
+  /** Only if NetworkManager is active. Its dispatcher script then points /etc/resolv.conf at dnsmasq. */
+  readonly restartsNetworkManager: boolean;
+  /** They apply the restored files. They test for each file, since a resumed run no longer reads the archive. */
+  readonly commands: readonly string[];
+  /** A master that must be able to reach these ports. */
+  readonly from: string;
+  readonly ports: readonly number[];
+}
+
+export const reloadUnitsCommand = "systemctl daemon-reload";
+/** systemd carries out the queued job even if the SSH connection is lost. */
+export const restartNetworkManagerCommand = "systemctl --no-block restart NetworkManager.service";
+
+export const notePrefix = "note: ";
+
+/** The control plane works without this command, so its failure is only reported. */
+const orNote = (command: string, note: string): string => `${command} || ${sh`echo ${notePrefix + note}`}`;
+
+const ifRunning = (unit: string): string => sh`! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
+
+/** A unit that is not installed, or masked, is skipped. */
+const startIfConfigured = (path: string, unit: string, verb: "start" | "restart"): string =>
+  orNote(
+    sh`[ ! -e ${path} ] || [ "$(systemctl show -p LoadState ${unit})" != LoadState=loaded ] || { systemctl enable ${unit} && systemctl ${verb} ${unit}; }`,
+    `${unit} did not start`,
+  );
+
+const selinuxBooleans = [
+  ...["container_manage_cgroup", "virt_use_nfs", "virt_sandbox_use_nfs"],
+  ...["virt_use_fusefs", "virt_sandbox_use_fusefs"],
+];
+
+/** getsebool prints another name for an alias, and nothing for a boolean that the policy lacks; both are skipped. */
+const setBooleans = orNote(
+  sh`! selinuxenabled 2>/dev/null || { on=$(for name in ${selinuxBooleans} $([ ! -f /etc/origin/cloudprovider/azure.conf ] || echo virt_use_samba); do ! getsebool "$name" 2>/dev/null | grep -q "^$name " || echo "$name=on"; done); [ -z "$on" ] || setsebool -P $on; }`,
+  `setsebool -P failed for ${selinuxBooleans.join(", ")}`,
+);
+
+const rootKubeconfig = "/root/.kube/config";
+const installKubeconfig = orNote(
+  sh`cmp -s ${masterPaths.adminKubeconfig} ${rootKubeconfig} || { install -d -m 700 /root/.kube && install -m 600 --backup=numbered ${masterPaths.adminKubeconfig} ${rootKubeconfig}; }`,
+  `${rootKubeconfig} could not be written`,
+);
+
+/** The container runtime comes last: reloading a firewall drops its rules. */
+export const firstStartCommands = (hasFlannel: boolean): string[] => [
+  "! command -v update-ca-trust || update-ca-trust extract",
+  "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",
+  setBooleans,
+  installKubeconfig,
+  startIfConfigured("/etc/tuned/openshift", "tuned.service", "restart"),
+  ...["iscsid.service", "multipathd.service"].map((unit) => startIfConfigured("/etc/multipath.conf", unit, "start")),
+  "! systemctl -q is-active firewalld.service || firewall-cmd --reload",
+  ...["iptables.service", "dnsmasq.service"].map(ifRunning),
+  ...(hasFlannel ? ["systemctl enable flanneld.service", "systemctl restart flanneld.service"] : []),
+  ...["docker.service", "crio.service"].map(ifRunning),
+];
+
+export const firstStartScript = (commands: readonly string[]): string =>
+  ["set -e", "exec 2>&1", ...commands].join("\n");
+
+/** Undefined once a static pod may run there: a restart of docker would end it. */
+export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
+  if (
+    returningHosts(change)[name]?.anew !== true ||
+    facts.pods.some((manifest) => staticPodManifests.includes(manifest))
+  )
+    return undefined;
+  const [from = ""] = stayingMasters(change);
+  const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
+  return {
+    restartsNetworkManager: facts.nodeService?.active !== true,
+    commands: firstStartCommands(hasFlannel),
+    from,
+    ports: [
+      hostApiPort(identityOf(name, change)),
+      ...(hasRole(returningHosts(change), name, "etcd") ? [2379, 2380] : []),
+    ],
+  };
+}
+
+/** All commands in their order, for the plan. */
+export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStart): string[] => [
+  reloadUnitsCommand,
+  ...(restartsNetworkManager ? [`${restartNetworkManagerCommand}   # if it is active; then reconnect`] : []),
+  ...commands,
+];
+
+/** Ports that a master can run without, and what needs each. */
+export const secondaryPorts = [
+  { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
+  { port: controllersPod.port, use: "metrics of its controllers" },
+  { port: 8053, use: "DNS queries to its API" },
+] as const;
+
+export const clusterDnsName = "kubernetes.default.svc.cluster.local";

@@ -1,0 +1,247 @@
+/** Plans what is done on a master that comes back: its files, its member, its static pods, its Node. */
+import { planJoiningHosts } from "../../actions/etcd/plan-join.ts";
+import { planEgressRestore } from "../../actions/remembered-egress.ts";
+import { disableManifestSteps } from "../../actions/static-pods/plan.ts";
+import { type HostEgress, patchSubnetWords } from "../../cluster/api/host-egress.ts";
+import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
+import { type FileFacts, ifKnown, ifReachable } from "../../cluster/host/facts.ts";
+import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
+import type { ArchivedCredentials } from "../../cluster/master/return-facts.ts";
+import { controllersPod, masterPaths } from "../../cluster/paths.ts";
+import { sdnCniFile } from "../../cluster/sdn-files.ts";
+import { withRejoining } from "../../engine/model/change-edits.ts";
+import { type ReturningMaster, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { hostApiPort, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { isNodeRestored } from "../../engine/model/joining.ts";
+import { hasMember } from "../../engine/model/members.ts";
+import { answeredCluster, editOfHostFile, fileEditStep, stayingMasterFacts } from "../../engine/model/planner.ts";
+import { afterReturn, asJoining } from "../../engine/model/returns.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { mastersWithoutEtcd } from "../../formats/settings.ts";
+import { escapeControls, firstOfList, sh } from "../../formats/text/quote.ts";
+import { etcdOffSteps } from "../etcd-membership/plan.ts";
+import { withCurrentEndpoints } from "../flannel-network/plan-return.ts";
+import { flannelSteps } from "../flannel-network/plan.ts";
+import { withCurrentClientUrls, withCurrentNoProxy } from "../master-config/plan-return.ts";
+import { type SdnHost, sdnHostOf } from "./network.ts";
+import {
+  type FirstStart,
+  clusterDnsName,
+  firstStartOf,
+  formatFirstStart,
+  secondaryPorts,
+} from "./new-machine/first-start.ts";
+import { lostMemberSteps, restoreSteps, takeOutSteps, withoutLostMember } from "./new-machine/plan.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "restore-credentials": Pick<ArchivedCredentials, "archive" | "paths">;
+    /** With `sdn`, a stale CNI file is removed first. */
+    "start-node-service": { readonly unit: string; readonly first?: FirstStart; readonly sdn?: SdnHost };
+    /** With `sdn`, the step first waits for the pod network. */
+    "enable-manifest": { readonly manifest: string; readonly port: number; readonly sdn?: SdnHost };
+    /** Commands of `oc`: those once the Node is registered, and the one once it is Ready. */
+    "restore-node": {
+      readonly node: string;
+      readonly first: readonly (readonly string[])[];
+      readonly last: readonly string[];
+      /** What its HostSubnet gets before the last command, as far as it is still free then. */
+      readonly egress?: HostEgress;
+      /** The last command waits for the pod network. */
+      readonly sdn?: SdnHost;
+      /** Its ports and DNS are checked before the last command. */
+      readonly isNewMachine?: true;
+    };
+  }
+}
+
+export const onLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
+
+const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
+  ifKnown(forReturn?.credentials[name]);
+
+/** As it is, or as it will be once it is put back. */
+export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>
+  ifReachable(world.hosts[name])?.files.masterConfig ?? missingCredentials(name, world)?.masterConfig;
+
+export function planOwnSteps(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
+  if (isNodeRestored(name, world, change)) return [];
+  const facts = stayingMasterFacts(world, name);
+  const first = firstStartOf(name, facts, world, change);
+  const sdn = sdnHostOf(name, world, change);
+  const start = serviceSteps(name, facts, first, sdn);
+  const isFirstStartDue = first !== undefined && start.length > 0;
+  const files = master.wasOut ? ownFileSteps(name, world, change, isFirstStartDue) : [];
+  const isOff = (manifest: string): boolean =>
+    !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
+  const isMember = hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isOff("etcd.yaml");
+  const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
+  const join = needsJoin
+    ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asJoining(change), [name]))
+    : [];
+  const lost = lostMemberSteps(name, world, change);
+  // no data is set aside while etcd lists its member
+  const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
+  const api = manifestStep(name, "apiserver.yaml", hostApiPort(identityOf(name, change)));
+  const isLed = facts.listeners.some((listener) => listener.port === 8444);
+  return [
+    ...onLine("make ready", [
+      ...restoreSteps(name, world),
+      ...files,
+      ...staleEtcdSteps(name, facts, world, change),
+      ...early,
+      ...start,
+      ...takeOutSteps(name, world, change),
+    ]),
+    ...onLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
+    ...onLine("switch on", [
+      ...(isOff("apiserver.yaml") ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
+      ...(isOff(controllersPod.manifest) || !isLed
+        ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
+        : []),
+    ]),
+    ...onLine("node", [nodeStep(name, master, world, change)]),
+  ];
+}
+
+/** A master that was retired while it was dead still starts etcd. With `etcd: false`, no join stops that. */
+function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
+  const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
+  return isStale && runsEtcd(facts) ? etcdOffSteps(facts, name) : [];
+}
+
+/**
+ * Restores the master's credentials, and writes the current members into its own lists.
+ * @param isFirstStartDue the first start of a new machine follows, which makes flanneld read its file
+ */
+function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
+  const facts = stayingMasterFacts(world, name);
+  const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
+    const made = file && editOfHostFile(name, file, edit);
+    return made ? [fileEditStep(name, made, title, [])] : [];
+  };
+  const lists = { name, world, change: afterReturn(change), peer: stayingMasters(change)[0] ?? "" };
+  const edits = [
+    ...step(ownMasterConfig(name, world), "today's etcdClientInfo.urls and masterCount", (text) =>
+      withCurrentClientUrls(text, lists),
+    ),
+    ...step(
+      facts.files.masterEnv ?? missingCredentials(name, world)?.masterEnv,
+      "the current hosts in NO_PROXY",
+      (text) => withCurrentNoProxy(text, lists),
+    ),
+  ];
+  const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
+  // a master that was retired while it was dead has started with its old lists
+  const off = [
+    ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
+    ...disableManifestSteps(facts, name, "apiserver.yaml", facts.apiPort, false),
+  ];
+  return [
+    ...credentialSteps(name, world),
+    ...(edits.length > 0 ? [...off, ...edits] : []),
+    ...flannelSteps(name, flannel, isFirstStartDue ? undefined : facts.flanneld),
+  ];
+}
+
+export const formatSkippedKubeconfigs = (paths: readonly string[]): string =>
+  `not put back, since the user or the home folder is gone or has changed: ${escapeControls(firstOfList(paths, 12))}`;
+
+function credentialSteps(host: string, world: World): Step[] {
+  const missing = missingCredentials(host, world);
+  if (missing === undefined) return [];
+  const { archive, paths, skipped = [] } = missing;
+  const title = `put back ${paths.length} files with credentials that it lacks, from ${archive}`;
+  return [
+    {
+      do: "restore-credentials",
+      host,
+      archive,
+      paths,
+      title,
+      commands: [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`],
+      ...(skipped.length > 0 && { notes: [formatSkippedKubeconfigs(skipped)] }),
+    },
+  ];
+}
+
+function serviceSteps(
+  host: string,
+  { nodeService }: MasterFacts,
+  first: FirstStart | undefined,
+  sdnHost: SdnHost | undefined,
+): Step[] {
+  if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
+  const { unit, active } = nodeService;
+  // a running kubelet has already read the CNI file, and its sdn pod would not write the file again
+  const sdn = active ? undefined : sdnHost;
+  const commands = [
+    ...(first ? formatFirstStart(first) : []),
+    ...(sdn ? [sh`rm -f ${sdnCniFile}   # unless its Node still has an sdn pod`] : []),
+    sh`systemctl enable ${unit}.service`,
+    sh`systemctl start ${unit}.service`,
+  ];
+  const before = first
+    ? `apply its restored settings; verify that ${first.from} reaches its ports ${first.ports.join(", ")}; `
+    : "";
+  const title = `${before}enable and start ${unit}`;
+  return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];
+}
+
+const manifestStep = (host: string, manifest: string, port: number): Step<"enable-manifest"> => ({
+  do: "enable-manifest",
+  host,
+  manifest,
+  port,
+  title:
+    manifest === "apiserver.yaml"
+      ? `API on: ${manifest} back from disabled/, until it is ready`
+      : `controllers on: ${manifest} back from disabled/, until port ${port} is open`,
+  commands: [`mv ${masterPaths.disabled}/${manifest} ${masterPaths.pods}/${manifest}`],
+});
+
+const afterNetwork = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>
+  sdn === undefined ? step : { ...step, sdn, title: `wait for its pod network; ${step.title}` };
+
+/**
+ * A Node that was never deleted still has its HostSubnet, which is left as it is. Without the facts, the plan has all
+ * that was remembered: Preflight reports that, and the step queries the HostSubnets again before it changes one.
+ */
+function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: World): Partial<HostEgress> | undefined {
+  const facts = ifKnown(world.egress);
+  if (egress === undefined || !wasOut) return undefined;
+  return facts === undefined ? egress : planEgressRestore(node, egress, facts).patch;
+}
+
+function nodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
+  answeredCluster(world);
+  const { left, marks, anew } = master;
+  const sdn = sdnHostOf(node, world, change);
+  const called = nodeNameOf(node, change);
+  const egress = egressPatch(called, master, world);
+  const { labels = [], taints = [] } = marks ?? {};
+  const first = [
+    ...(taints.length === 0 ? [] : [["adm", "taint", "node", called, "--overwrite", ...taints]]),
+    ...(labels.length === 0 ? [] : [["label", "node", called, "--overwrite", ...labels]]),
+  ];
+  const patch = { metadata: { annotations: { [returnedAnnotation]: left } }, spec: { unschedulable: null } };
+  const last = ["patch", "node", called, "--type=merge", "-p", JSON.stringify(patch)];
+  return {
+    do: "restore-node",
+    host: stayingMasters(change)[0] ?? "",
+    node,
+    first,
+    last,
+    ...(egress && { egress: { egressIPs: [], egressCIDRs: [], ...egress } }),
+    ...(sdn && { sdn }),
+    ...(anew && {
+      isNewMachine: true,
+      notes: [
+        `a note follows if a firewall blocks its ports ${secondaryPorts.map(({ port }) => port).join(", ")}, or if it cannot resolve ${clusterDnsName}`,
+      ],
+    }),
+    title: `wait until the Node ${called} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
+    commands: [...first, ...(egress ? [patchSubnetWords(called, egress)] : []), last].map((words) => sh`oc ${words}`),
+  };
+}

@@ -1,0 +1,68 @@
+/** The order of a return: the master works before anybody is sent to it. */
+import { planHostsRestore } from "../../actions/hosts-file/plan-return.ts";
+import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { type PartBrief, hostsInBrief, stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { planMembershipIn } from "../etcd-membership/plan-return.ts";
+import { planFlannelIn } from "../flannel-network/plan-return.ts";
+import { planPoolsIn } from "../load-balancer-pool/plan-return.ts";
+import { planMasterConfigIn, planRestartsAfterReturn } from "../master-config/plan-return.ts";
+import { onLine, planOwnSteps } from "./plan-host.ts";
+
+const lineOrder = ["make ready", "etcd", "switch on", "node"];
+
+/** The `planIn` of each resource that has one, in the order of a return, with its line on the plan's page. */
+export const returnPlanners: readonly (readonly [line: string, planIn: Planner])[] = [
+  ["files", planMembershipIn],
+  ["files", planMasterConfigIn],
+  ["flannel", planFlannelIn],
+  ["balancers", planPoolsIn],
+];
+
+export const planReturn: Planner = (world, change) => {
+  if (!hasOperation(change, "return")) return [];
+  const own = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
+    planOwnSteps(name, master, world, change),
+  );
+  return [
+    ...onLine("/etc/hosts", planHostsRestore(world, change)),
+    ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
+    ...returnPlanners.flatMap(([line, planIn]) => onLine(line, planIn(world, change))),
+    ...onLine("restart API", planRestartsAfterReturn(world, change)),
+  ];
+};
+
+/** @param steps those of one line */
+export function returnInBrief(steps: readonly Step[], _world: World, change: Change): PartBrief {
+  const what = steps[0]?.line ?? "";
+  const hosts = stepHostsInBrief(steps, change);
+  const has = (words: Readonly<Partial<Record<Step["do"], string>>>): string =>
+    [...new Set(steps.flatMap((step) => words[step.do] ?? []))].join(", ");
+  const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
+  const lost = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
+  const joining = steps.filter((step) => step.do === "join-member");
+  const pods = steps.map((step) => ("manifest" in step && step.manifest === "apiserver.yaml" ? "API" : "controllers"));
+  const on: Readonly<Record<string, string>> = {
+    "/etc/hosts": `${countedNoun(steps.length, "host")}: put back its entries`,
+    "make ready": `${hosts}: ${has({
+      "restore-master": "its files from its archive",
+      "take-out": "out of the pools",
+      "restore-credentials": "credentials from its archive",
+      "disable-manifest": "static pods off",
+      edit: "today's members",
+      "restart-flannel": "flannel",
+      "set-aside-data": "etcd's old data aside",
+      "start-node-service": "node service on",
+    })}`,
+    etcd: `${lost.map((id) => `remove dead member ${id}, `).join("")}join ${stepHostsInBrief(joining, change)}, wait until it is as far as the others`,
+    "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
+    node: `${hostsInBrief(nodes, change)}: Node Ready, schedulable, its labels`,
+    files: `${hosts}: back in their lists; no restart`,
+    flannel: `${countedNoun(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
+    "restart API": `${hosts}: otherwise too few etcd members are known there`,
+    balancers: `${hosts}: its lines back where they stood, UP`,
+  };
+  return { what, on: on[what] ?? hosts };
+}

@@ -1,0 +1,24 @@
+/** Nodes are made unschedulable, and schedulable again. */
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, ocAsAdmin, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import type { Step } from "../../engine/model/step.ts";
+
+export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
+  await hostOfChange(context, step.host).run(ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]), {
+    what: `making ${step.node} unschedulable`,
+    deadline: 60,
+  });
+  if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
+    throw new Error(`${step.node} is still schedulable after oc adm cordon`);
+}
+
+/** Undoes our own cordon. */
+export async function uncordonNode(context: StepContext, through: string, node: string): Promise<void> {
+  await hostOfChange(context, through).run(ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]), {
+    what: `making ${node} schedulable again`,
+    deadline: 60,
+  });
+  if (!(await queryNodes(context, through)).some((candidate) => candidate.name === node && !candidate.unschedulable))
+    throw new Error(`${node} is still unschedulable after oc adm uncordon`);
+}

@@ -1,0 +1,80 @@
+/** Scales routers and the registry, and reports how far the drains of nodes came. */
+import { infrastructureOf, workloadKey } from "../../actions/drain/capacity.ts";
+import { namespacedName } from "../../actions/drain/dry-run.ts";
+import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, ocAsAdmin, permitChange } from "../../engine/lifecycle/step-context.ts";
+import { leavingHosts } from "../../engine/model/change-hosts.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { leavingNodeNames, withLeavingNodes } from "../../engine/model/nodes.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { makeSchedulable } from "./apply-put-back.ts";
+import { awaitPods } from "./apply-wait.ts";
+import { scaleWords } from "./plan-nodes.ts";
+
+/** Seconds that controllers and the scheduler get to act. */
+const secondsToSettle = 60;
+
+/** Waits for the scheduler's own verdict first, and never takes away a pod that has a host which stays. */
+export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
+  const { host, workload, from } = step;
+  const name = namespacedName(workload);
+  const wait = { host, seconds: secondsToSettle, namespaces: [workload.namespace] };
+  const own = (pods: readonly RoomPod[]): RoomPod[] =>
+    pods.filter((pod) => workloadKey(infrastructureOf(pod)) === workloadKey(workload));
+  const pods = await awaitPods(
+    context,
+    { ...wait, what: `the scheduler has tried the ${from} pods of ${name}` },
+    (all) => {
+      const tried = own(all).filter(({ node, unplaceable }) => node !== "" || unplaceable).length;
+      return tried === from ? undefined : `${tried} were tried`;
+    },
+  );
+  const leaving = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
+    nodeNameOf(node, context.change),
+  );
+  const to = Math.max(step.to, own(pods).filter(({ node }) => node !== "" && !leaving.includes(node)).length);
+  if (to >= from) {
+    context.say(`${name} is not scaled: each of its pods has found a host`);
+    return;
+  }
+  await permitChange(context);
+  await hostOfChange(context, host).run(ocAsAdmin(scaleWords({ workload, from, to })), {
+    what: `scaling ${name}`,
+    deadline: 60,
+  });
+  await awaitPods(context, { ...wait, what: `${name} has ${countedNoun(to, "pod")}` }, (all) =>
+    own(all).length <= to ? undefined : `it has ${own(all).length}`,
+  );
+}
+
+/** So many reasons are given in full. */
+const mostBlockedShown = 3;
+
+/**
+ * After the last wave: puts back what is configured, and says which nodes are drained, which not, and how to go on.
+ * @param failed node → why it is not drained
+ */
+export async function endBlockedDrains(
+  context: StepContext,
+  steps: readonly Step[],
+  failed: ReadonlyMap<string, string>,
+): Promise<string> {
+  const all = leavingNodeNames(context.change);
+  const drained = all.filter((name) => !failed.has(name));
+  const blocked = [...failed.keys()];
+  const back: string[] = [];
+  for (const step of steps)
+    if (step.do === "drain-node" && step.uncordon && failed.has(step.node))
+      back.push((await makeSchedulable(context, step.node, true)).says);
+  const names = (some: readonly string[]): string => firstOfList(some, 8);
+  return [
+    `${drained.length} of ${countedNoun(all.length, "node")} drained${drained.length === 0 ? "" : `: ${names(drained)}`}; not drained: ${names(blocked)}.`,
+    ...[...failed.values()].slice(0, mostBlockedShown),
+    ...back,
+    `No node service was stopped and no Node deleted; ${back.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,
+    `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${names(blocked)} back into openshift-masters:nodes and run \`pulumi up\`.`,
+  ].join("\n");
+}

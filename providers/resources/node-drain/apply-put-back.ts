@@ -1,0 +1,105 @@
+/** After a blocked drain, puts the leaving masters back into service: schedulable, in their pools, controllers on. */
+import { editPools } from "../../actions/pools/apply.ts";
+import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
+import { moveManifestBack, waitForPort } from "../../actions/static-pods/apply.ts";
+import { controllersPod, masterPaths } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { permitChange } from "../../engine/lifecycle/step-context.ts";
+import { withLeaving, withStaying } from "../../engine/model/change-edits.ts";
+import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import type { Change } from "../../engine/model/world.ts";
+import { asMasters } from "../../formats/roles.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { uncordonNode } from "./apply-cordon.ts";
+import type { ReturningHosts } from "./plan.ts";
+
+/** One line of what became of it. */
+interface ReturnOutcome {
+  readonly done: boolean;
+  readonly says: string;
+}
+
+/**
+ * Does what can be done and says, one line each, what became of it. What is not proved is never told as done.
+ * @param node the one whose drain is blocked
+ */
+export async function returnToService(context: StepContext, node: string, back: ReturningHosts): Promise<string[]> {
+  const names = Object.keys(back.hosts);
+  const outcomes = [await makeSchedulable(context, node, back.uncordon)];
+  for (const [balancer, { kind }] of Object.entries(context.change.settings.loadBalancers))
+    outcomes.push(
+      ...(kind === "command" ? [commandOutcome(balancer, names)] : await returnToBalancer(context, balancer, back)),
+    );
+  for (const name of names) outcomes.push(await switchControllersOn(context, name));
+  const who = names.join(", ");
+  const first = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
+  return [
+    ...outcomes.map(({ says }) => says),
+    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${who} out anew. To keep ${who}: ${first}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
+  ];
+}
+
+async function returnToBalancer(
+  context: StepContext,
+  balancer: string,
+  back: ReturningHosts,
+): Promise<ReturnOutcome[]> {
+  const { change, session } = context;
+  const names = Object.keys(back.hosts);
+  const stays: Change = withLeaving(withStaying(change, { ...stayingHosts(change), ...asMasters(back.hosts) }), {});
+  try {
+    session.forget();
+    const { world } = await session.look(stays);
+    const { step, missing } = planBalancerReturn(world, stays, balancer, back.knownLines[balancer] ?? {}, names);
+    if (step !== undefined) {
+      context.say(`${balancer}: ${step.title}`);
+      await permitChange(context);
+      await editPools({ ...context, change: stays }, step);
+    }
+    const how = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
+    return names.map((name) => {
+      const why = missing[name];
+      if (why !== undefined)
+        return {
+          done: false,
+          says: `${balancer}: ${name} is NOT put back: ${why}. It stays out of its pools; put its lines back by hand.`,
+        };
+      const now = step === undefined ? "has its lines there" : `is back in its pools, ${how}`;
+      return { done: true, says: `${balancer}: ${name} ${now}.` };
+    });
+  } catch (error) {
+    const says = `${balancer}: NOT put back: ${messageOf(error)}\nLook at it: ${names.join(", ")} may be out of its pools.`;
+    return [{ done: false, says }];
+  }
+}
+
+async function switchControllersOn(context: StepContext, host: string): Promise<ReturnOutcome> {
+  try {
+    await permitChange(context);
+    await moveManifestBack(context, host, controllersPod.manifest);
+    await waitForPort(context, host, controllersPod.port, "open");
+    return { done: true, says: `${host} runs its controllers again.` };
+  } catch (error) {
+    const by = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
+    return { done: false, says: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${by}.` };
+  }
+}
+
+const commandOutcome = (balancer: string, names: readonly string[]): ReturnOutcome => ({
+  done: false,
+  says: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
+});
+
+export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<ReturnOutcome> {
+  const by = `\`oc adm uncordon ${nodeNameOf(node, context.change)}\``;
+  if (!wanted)
+    return { done: false, says: `${node} stays unschedulable, as it was before this run (${by} changes that).` };
+  try {
+    await permitChange(context);
+    await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
+    return { done: true, says: `${node} is schedulable again.` };
+  } catch (error) {
+    return { done: false, says: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${by}.` };
+  }
+}

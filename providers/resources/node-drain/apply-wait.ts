@@ -1,0 +1,53 @@
+/** Waits for pods: until they are ready again after a drain, or until the scheduler has tried them. */
+import { controllerInWords } from "../../actions/drain/applications.ts";
+import { askForWorkloads } from "../../actions/drain/collect-capacity.ts";
+import { controllerKey, firstFew } from "../../actions/drain/dry-run.ts";
+import type { RoomPod } from "../../cluster/api/capacity-facts.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { groupBy } from "../../formats/collections.ts";
+
+/** Seconds between two queries for pods. */
+const secondsBetweenLooks = 2;
+
+/** Asks for the pods of these namespaces that are not ending, until `trouble` finds none. */
+export function awaitPods(
+  context: StepContext,
+  wait: {
+    readonly host: string;
+    readonly what: string;
+    readonly seconds: number;
+    readonly namespaces: readonly string[];
+  },
+  trouble: (pods: readonly RoomPod[]) => string | undefined,
+): Promise<readonly RoomPod[]> {
+  const ask = async (): Promise<{ done: readonly RoomPod[] } | { seen: string }> => {
+    context.session.interruption.require();
+    const facts = await askForWorkloads(hostOfChange(context, wait.host), [...new Set(wait.namespaces)]);
+    if ("unknown" in facts) return { seen: facts.unknown };
+    const pods = facts.pods.filter(({ ending }) => !ending);
+    const seen = trouble(pods);
+    return seen === undefined ? { done: pods } : { seen };
+  };
+  return waitForAnswer(context, wait.what, wait.seconds, ask, secondsBetweenLooks);
+}
+
+/** Without a PDB, nothing else keeps two drains from stopping all pods of an application. */
+export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
+  const { host, node, awaits, timeout } = step;
+  const what = `${node} is drained once the pods that moved before are ready`;
+  const namespaces = awaits.map(({ namespace }) => namespace);
+  if (awaits.length > 0)
+    await awaitPods(context, { host, what, seconds: timeout, namespaces }, (pods) => {
+      const ready = groupBy(
+        pods.filter((pod) => pod.ready),
+        controllerKey,
+      );
+      const few = awaits.flatMap((wanted) => {
+        const count = ready.get(controllerKey(wanted))?.length ?? 0;
+        return count < wanted.ready ? [`${controllerInWords(wanted)} has ${count} of ${wanted.ready} ready`] : [];
+      });
+      return few.length === 0 ? undefined : firstFew(few);
+    });
+}

@@ -1,0 +1,194 @@
+/** Drains a node, reports what it waits for, and names what blocks it. */
+import { PassThrough } from "node:stream";
+import { askForBudgets } from "../../actions/drain/collect-pdbs.ts";
+import { firstFew, isFinished, mustMove, namespacedName, podsLeftInWords } from "../../actions/drain/dry-run.ts";
+import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
+import { deletionScript, evictScript } from "../../cluster/api/drain-script.ts";
+import type { PodFacts } from "../../cluster/api/facts.ts";
+import type { Unknown } from "../../cluster/host/facts.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange, permitChange, queryPods, waitForAnswer } from "../../engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { messageOf } from "../../formats/text/refusal.ts";
+import { type RemoteError, unknownOutcomes } from "../../remote/host/errors.ts";
+import type { CommandResult } from "../../remote/host/host.ts";
+import { waitSeconds } from "../../remote/machine/clock.ts";
+import { returnToService } from "./apply-put-back.ts";
+import { awaitEvictedPods } from "./apply-wait.ts";
+import { nodeStanding, nodeStandingInWords } from "./plan.ts";
+
+type DrainStep = Step<"drain" | "drain-node">;
+
+/** Seconds between two reports of the pods that are left. */
+const reportSeconds = 15;
+/** Seconds that pods which were told to end may take longer than oc waited for them. */
+const endingSeconds = 60;
+
+/** So many pods fit into one command. */
+const podsPerDeletion = 200;
+
+/** Deletes finished pods. A failure here is left to the drain, which knows what to put back and may pass anyway. */
+export async function deleteFinishedPods(
+  context: StepContext,
+  { host, node, pods }: Step<"delete-finished">,
+): Promise<void> {
+  for (const namespace of new Set(pods.map((pod) => pod.namespace))) {
+    const some = pods.filter((pod) => pod.namespace === namespace);
+    for (let from = 0; from < some.length; from += podsPerDeletion) {
+      await permitChange(context);
+      const { code, stdout } = await hostOfChange(context, host).run(
+        deletionScript(nodeNameOf(node, context.change), namespace, some.slice(from, from + podsPerDeletion)),
+        { what: `deleting finished pods of ${node}`, deadline: 90, ok: "any" },
+      );
+      if (code !== 0)
+        context.say(`deleting finished pods ended with ${code}: ${escapeControls(lastLines(stdout, 2).join(" / "))}`);
+    }
+  }
+  const uids = new Set(pods.map(({ uid }) => uid));
+  await waitForAnswer(context, `the finished pods of ${node} are gone`, endingSeconds, async () => {
+    const left = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
+    return left.length === 0 ? { done: true } : { seen: firstFew(left.map(namespacedName)) };
+  }).catch(async (error: unknown) => {
+    await permitChange(context);
+    context.say(`${messageOf(error)}; the drain is tried all the same`);
+  });
+}
+
+/**
+ * Evicts, within the time that is configured, and proves that nothing is left to evict. Budgets are honoured by the
+ * eviction API.
+ * @throws Error that names what blocks and where the host stands now
+ */
+export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {
+  const started = Date.now();
+  try {
+    await awaitEvictedPods(context, step);
+    const lost = await drainOrLoseAnswer(context, step);
+    await waitForAnswer(context, `nothing left to move on ${step.node}`, endingSeconds, async () => {
+      const left = await lookAtPodsLeft(context, step);
+      return left.pods.length === 0 ? { done: true } : { seen: podsLeftInWords(step.node, left.pods, left.budgets) };
+    }).catch((error: unknown) => {
+      throw lost === undefined ? error : new Error(`${lost.message}; ${messageOf(error)}`, { cause: lost });
+    });
+  } catch (error) {
+    // a gone engine or a lost lock: nothing more is written, the next run reads and goes on
+    await permitChange(context);
+    const elapsed = Math.round((Date.now() - started) / 1000);
+    throw new Error(await blockedDrainInWords(context, step, error, elapsed), { cause: error });
+  }
+}
+
+/** @returns the error if the answer was lost; the pods that are left then show how far the drain came */
+async function drainOrLoseAnswer(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
+  try {
+    const { code, stdout } = await runDrain(context, step);
+    if (code !== 0) throw new DrainFailure(code, stdout);
+    return undefined;
+  } catch (error) {
+    const [lost] = unknownOutcomes(error);
+    if (lost === undefined) throw error;
+    await permitChange(context);
+    context.say(`the answer to the drain was lost (${lost.message}); asking what is left on ${step.node}`);
+    return lost;
+  }
+}
+
+/** `oc adm drain` has failed. */
+class DrainFailure extends Error {
+  constructor(code: number, output: string) {
+    const lines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
+    super(`oc adm drain ended with ${code}${lines.length === 0 ? "" : `; its last lines:${lines.join("")}`}`);
+  }
+}
+
+/** Runs the drain; meanwhile tells what is still there, and ends it when pulumi is gone. */
+async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
+  const { node, flags, timeout } = step;
+  const alive = new PassThrough();
+  const drained = hostOfChange(context, step.host).run(evictScript(nodeNameOf(node, context.change), flags, timeout), {
+    what: `draining ${node}`,
+    deadline: timeout + 30,
+    stdin: () => alive,
+    ok: "any",
+  });
+  const ended = drained.then(
+    () => "ended",
+    () => "ended",
+  );
+  const started = Date.now();
+  let reportedAt = started;
+  try {
+    for (;;) {
+      if ((await Promise.race([ended, waitSeconds(1)])) === "ended") return await drained;
+      await permitChange(context);
+      if (Date.now() - reportedAt < reportSeconds * 1000) continue;
+      reportedAt = Date.now();
+      const left = await Promise.race([ended, describePodsLeft(context, step)]);
+      const elapsed = Math.round((reportedAt - started) / 1000);
+      if (left !== "ended")
+        context.say(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${left}`);
+    }
+  } finally {
+    // closing its standard input ends a drain that still runs
+    alive.end();
+    await ended;
+  }
+}
+
+const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string> =>
+  lookAtPodsLeft(context, step).then(
+    ({ pods, budgets }) => podsLeftInWords(step.node, pods, budgets) || "nothing to move",
+    (error: unknown) => `it could not be asked (${messageOf(error)})`,
+  );
+
+async function lookAtPodsLeft(
+  context: StepContext,
+  { host, node, pinned }: DrainStep,
+): Promise<{ pods: readonly PodFacts[]; budgets: BudgetFacts | Unknown }> {
+  const pods = (await queryPods(context, host, node)).filter((pod) => mustMove(pod, pinned));
+  if (pods.length === 0) return { pods, budgets: { unknown: "no pod is left" } };
+  return { pods, budgets: await askForBudgets(hostOfChange(context, host), [node], context.change) };
+}
+
+async function blockedDrainInWords(
+  context: StepContext,
+  step: DrainStep,
+  error: unknown,
+  elapsed: number,
+): Promise<string> {
+  const { node, timeout } = step;
+  const what = elapsed >= timeout ? "is blocked" : "failed";
+  const standing = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
+  if (step.do === "drain-node") return `${standing}\n${messageOf(error)}`;
+  const head = `${standing}; etcd was not touched, and nothing that comes later was done`;
+  const now =
+    step.back === undefined ? await describeWayBack(context, node) : await returnToService(context, node, step.back);
+  return [`${head}.`, ...now, messageOf(error)].join("\n");
+}
+
+/** For `drain.blocked: leave`: says where the host stands, how to go on, and how to go back. */
+async function describeWayBack({ session, change }: StepContext, node: string): Promise<string[]> {
+  session.forget();
+  const { world } = await session.look(change);
+  const standing = nodeStanding(world, change, node);
+  const stays = nodeStandingInWords(standing);
+  const lines = standing.out.filter((balancer) => balancer in world.balancers);
+  const back = [
+    `oc adm uncordon ${nodeNameOf(node, change)}`,
+    ...(lines.length === 0
+      ? []
+      : [
+          `put its server lines back on ${lines.join(", ")} (each file as it was is kept beside it, ending in .before-<run>) and reload`,
+        ]),
+    ...standing.out
+      .filter((balancer) => !lines.includes(balancer))
+      .map((balancer) => `put it back into the pool of ${balancer}`),
+    "put its line back into openshift-masters:masters and run `pulumi up`",
+  ];
+  return [
+    `${node} stays ${stays === "" ? "in service" : stays}, as openshift-masters:drain.blocked (leave) says; its controllers stay off.`,
+    `To go on: remove what blocks and run \`pulumi up\` again. To keep ${node}: ${back.join("; then ")}.`,
+  ];
+}

@@ -1,0 +1,78 @@
+/** What the drains of masters and of nodes have in common. */
+import { type ReadyPods, controllerInWords, pinnedControllers, podsToMove } from "../../actions/drain/applications.ts";
+import { budgetInWords, firstFew, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
+import type { BudgetFacts } from "../../cluster/api/disruption-budgets.ts";
+import type { PodFacts } from "../../cluster/api/facts.ts";
+import type { Unknown } from "../../cluster/host/facts.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import type { ShownStep, Step, Steps } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { sh } from "../../formats/text/quote.ts";
+
+export function planDeletion(node: string, host: string, pods: readonly PodFacts[]): Step[] {
+  if (pods.length === 0) return [];
+  const namespaces = [...new Set(pods.map(({ namespace }) => namespace))];
+  return [
+    {
+      do: "delete-finished",
+      host,
+      node,
+      pods: pods.map(({ namespace, name, uid }) => ({ namespace, name, uid })),
+      title: `delete ${pods.length === 1 ? "1 pod" : `${pods.length} pods`} of ${node} that ended and would hold up the drain`,
+      commands: [
+        "# each only while it is the same one and has ended; its logs and local data are lost",
+        ...namespaces.map((namespace) => {
+          const names = pods.filter((pod) => pod.namespace === namespace).map(({ name }) => name);
+          return sh`oc delete pod ${names} -n ${namespace}`;
+        }),
+      ],
+    },
+  ];
+}
+
+/** How one host is drained, and how that is shown. @param pods those that are evicted */
+export function evictionOf(
+  node: string,
+  pods: readonly PodFacts[],
+  awaits: readonly ReadyPods[],
+  world: World,
+  change: Change,
+): Omit<Steps["drain"], "back"> & Required<Pick<ShownStep, "title" | "commands">> & Pick<ShownStep, "notes"> {
+  const { timeout } = change.settings.drain;
+  const risk = (name: string) => change.settings.acknowledge.includes(`${name}:${node}`);
+  const flags = [
+    "--ignore-daemonsets",
+    ...(risk("evict-bare-pods") ? ["--force"] : []),
+    ...(risk("local-data") ? ["--delete-local-data"] : []),
+  ];
+  return {
+    node,
+    flags,
+    timeout,
+    awaits,
+    pinned: pinnedControllers(node, world),
+    ...(awaits.length > 0 && {
+      notes: [`first waits until the moved pods of ${firstFew(awaits.map(controllerInWords))} are ready elsewhere`],
+    }),
+    title: `drain ${node}: ${movingPodsInWords(podsToMove(node, world))}`,
+    commands: [
+      ...budgetsInWords(node, pods, world.budgets),
+      sh`oc adm drain ${nodeNameOf(node, change)} ${flags} --timeout=${timeout}s`,
+    ],
+  };
+}
+
+const movingPodsInWords = (pods: readonly PodFacts[]): string => {
+  const some = pods.slice(0, 5).map(namespacedName);
+  return pods.length === 0
+    ? "no pod to move now"
+    : `${pods.length} to move: ${some.join(", ")}${pods.length > some.length ? ", …" : ""}`;
+};
+
+function budgetsInWords(node: string, pods: readonly PodFacts[], facts: BudgetFacts | Unknown | undefined): string[] {
+  if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];
+  const { blocking, slow } = rehearseDrain(node, pods, facts);
+  return [...blocking, ...slow].map(
+    ({ budget, pods: held }) => `# ${held.length} of them under the budget ${budgetInWords(budget)}`,
+  );
+}

@@ -1,0 +1,141 @@
+/** Plans the drains of nodes that leave, in waves, and fewer routers or registries where no host is left for them. */
+import {
+  type ReadyPods,
+  findApplications,
+  isReplica,
+  planAwaitedPods,
+  podsToMove,
+} from "../../actions/drain/applications.ts";
+import { type Scaling, rehearseRoom } from "../../actions/drain/capacity.ts";
+import { finishedPodsInTheWay, isEvictable, namespacedName, rehearseDrain } from "../../actions/drain/dry-run.ts";
+import type { PodFacts } from "../../cluster/api/facts.ts";
+import { ifKnown, ifReachable } from "../../cluster/host/facts.ts";
+import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { isLeavingNode, leavingNodeNames } from "../../engine/model/nodes.ts";
+import { answeredCluster } from "../../engine/model/planner.ts";
+import type { Step, Steps } from "../../engine/model/step.ts";
+import { type Change, type World, isBeyondDraining } from "../../engine/model/world.ts";
+import { sh } from "../../formats/text/quote.ts";
+import { Unanswered } from "../../formats/text/refusal.ts";
+import { evictionOf, planDeletion } from "./plan-eviction.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "drain-node": Omit<Steps["drain"], "back"> & {
+      /** If it is blocked, the node is made schedulable again. */
+      readonly uncordon: boolean;
+    };
+    scale: Omit<Scaling, "why">;
+  }
+}
+
+/** A drain holds one of the eight channels of its master's connection, and what it asks meanwhile two more. */
+const drainsOnOneMaster = 2;
+
+interface NodeToDrain {
+  readonly name: string;
+  readonly isSchedulable: boolean;
+  readonly pods: readonly PodFacts[];
+  /** The PDBs and applications of its pods. */
+  readonly shares: ReadonlySet<string>;
+  readonly isBlocked: boolean;
+}
+
+/** The nodes that are not drained yet; those that a budget blocks now come last. */
+export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
+  const budgets = ifKnown(world.budgets);
+  const cluster = ifReachable(world.cluster);
+  const applicationOf = findApplications(world);
+  const all = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
+    if (!isLeavingNode(name, change) || isBeyondDraining(name, world, change)) return [];
+    const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
+    if (unschedulable && podsToMove(name, world).length === 0) return [];
+    const rehearsal = budgets && rehearseDrain(name, pods, budgets);
+    // pods whose budgets are not known may share one
+    const under = pods.flatMap((_pod, at) => rehearsal?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
+    const shares = new Set([...under, ...pods.filter(isReplica).map(applicationOf)]);
+    return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (rehearsal?.blocking.length ?? 0) > 0 }];
+  });
+  return all.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
+}
+
+/** Each node goes into the first wave that has room and shares nothing with it. */
+function wavesOf(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
+  const waves: NodeToDrain[][] = [];
+  for (const node of nodes) {
+    const isApart = (other: NodeToDrain): boolean =>
+      other.isBlocked === node.isBlocked && ![...node.shares].some((key) => other.shares.has(key));
+    const wave = waves.find((others) => others.length < atOnce && others.every(isApart));
+    if (wave === undefined) waves.push([node]);
+    else wave.push(node);
+  }
+  return waves;
+}
+
+/** The steps that follow once every leaving host is unschedulable. */
+export function planNodeDrains(world: World, change: Change): Step[] {
+  if (leavingNodeNames(change).length === 0) return [];
+  const { room: facts } = world;
+  if (facts !== undefined && "unknown" in facts)
+    throw new Unanswered(`what the pods want could not be asked: ${facts.unknown}`);
+  const room = facts && rehearseRoom(facts, change);
+  const { pods } = answeredCluster(world);
+  const masters = stayingMasters(change);
+  const atOnce = Math.min(change.settings.drain.atOnce, drainsOnOneMaster * masters.length);
+  const waves = wavesOf(nodesToDrain(world, change), atOnce);
+  const awaited = planAwaitedPods([...leavingMasters(change), ...waves.flat().map(({ name }) => name)], world, change);
+  const drains = waves.flatMap((wave, number) =>
+    wave.flatMap((node, at): Step[] => {
+      const through = masters[at % masters.length] ?? "";
+      const awaits = awaited.get(node.name) ?? [];
+      const finished = finishedPodsInTheWay(node.name, pods[node.name] ?? [], world.budgets);
+      return [...planDeletion(node.name, through, finished), nodeDrainStep(node, through, awaits, world, change)].map(
+        (step) => ({ ...step, wave: { number, node: node.name } }),
+      );
+    }),
+  );
+  const scalings = (room?.scalings ?? []).filter(({ to }) => to > 0);
+  return [...drains, ...scalings.map((scaling) => scaleStep(scaling, masters[0] ?? ""))];
+}
+
+function nodeDrainStep(
+  { name: node, pods, isSchedulable }: NodeToDrain,
+  through: string,
+  awaits: readonly ReadyPods[],
+  world: World,
+  change: Change,
+): Step<"drain-node"> {
+  const { commands, ...eviction } = evictionOf(node, pods, awaits, world, change);
+  const uncordon = isSchedulable && change.settings.drain.blocked === "put-back";
+  return {
+    do: "drain-node",
+    host: through,
+    ...eviction,
+    uncordon,
+    commands: [
+      ...commands,
+      `# if it is blocked after ${eviction.timeout} s, the other nodes are drained, nothing that comes later is done, and`,
+      uncordon ? sh`#   oc adm uncordon ${nodeNameOf(node, change)}` : `#   ${node} stays unschedulable`,
+    ],
+  };
+}
+
+export const scaleWords = ({ workload: { kind, name, namespace }, from, to }: Steps["scale"]): string[] => [
+  "scale",
+  `${kind}/${name}`,
+  "-n",
+  namespace,
+  `--current-replicas=${from}`,
+  `--replicas=${to}`,
+];
+
+const scaleStep = ({ why, ...scaling }: Scaling, host: string): Step<"scale"> => ({
+  do: "scale",
+  host,
+  ...scaling,
+  line: "scale",
+  title: `scale ${namespacedName(scaling.workload)} from ${scaling.from} to ${scaling.to}: no host is left for more`,
+  commands: [sh`oc ${scaleWords(scaling)}`],
+  notes: [why],
+});

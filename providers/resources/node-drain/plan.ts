@@ -1,0 +1,237 @@
+/** NodeDrain: cordon, drain, and what becomes of the load balancers when the drain is blocked. */
+import { type ReadyPods, planAwaitedPods, podsToMove } from "../../actions/drain/applications.ts";
+import { finishedPodsInTheWay, isEvictable } from "../../actions/drain/dry-run.ts";
+import type { ClusterNode, PodFacts } from "../../cluster/api/facts.ts";
+import { checkCommand, identityAtBalancer } from "../../cluster/haproxy/server-state.ts";
+import { type HostAddresses, isReachable } from "../../cluster/host/facts.ts";
+import { controllersPod } from "../../cluster/paths.ts";
+import { leavingAs, leavingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { answeredBalancer, answeredCluster, nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { type Change, type Planner, type World, isAcceptedGone } from "../../engine/model/world.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { dropHostServers, hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { type KnownLines, restoreHostServers } from "../../formats/haproxy/remembered-lines.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { escapeControls, sh } from "../../formats/text/quote.ts";
+import { Refusal, unlessRefused } from "../../formats/text/refusal.ts";
+import { evictionOf, planDeletion } from "./plan-eviction.ts";
+import { planNodeDrains } from "./plan-nodes.ts";
+
+/** Leaving hosts that come back into service. */
+export interface ReturningHosts {
+  readonly hosts: HostAddresses;
+  /** The node is made schedulable again: this very plan made it unschedulable. */
+  readonly uncordon: boolean;
+  /** Where their server lines stood, for each load balancer. */
+  readonly knownLines: Readonly<Record<string, KnownLines>>;
+}
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    cordon: { readonly node: string };
+    /** Pods that have ended and that the drain would trip over; one that runs again, or was replaced, stays. */
+    "delete-finished": {
+      readonly node: string;
+      readonly pods: readonly Pick<PodFacts, "namespace" | "name" | "uid">[];
+    };
+    drain: {
+      readonly node: string;
+      readonly flags: readonly string[];
+      /** Seconds. */
+      readonly timeout: number;
+      /** Earlier drains have evicted pods of these controllers: this one waits until they are ready again. */
+      readonly awaits: readonly ReadyPods[];
+      /** Controllers whose pods come back on this Node; the drain does not wait for them. @see pinnedControllers */
+      readonly pinned: readonly string[];
+      /** What is put back when it is blocked; undefined: nothing. */
+      readonly back: ReturningHosts | undefined;
+    };
+  }
+}
+
+type PlannedDrain = Step<"drain">;
+
+/** Nodes are made unschedulable first and drained last, so that no pod moves to a host that leaves. */
+export const planDrain: Planner = (world, change) => {
+  if (nobodyLeaves(change)) return [];
+  const { nodes } = answeredCluster(world);
+  const cordons = nodes.flatMap((node) => (isLeavingNode(node.name, change) ? cordonSteps(node, change) : []));
+  const steps = [...cordons, ...planMasterDrains(world, change), ...planNodeDrains(world, change)];
+  return steps.some(({ line }) => line !== undefined) ? steps.map((step) => ({ line: "drain", ...step })) : steps;
+};
+
+function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change): Step[] {
+  const commands = [sh`oc adm cordon ${nodeNameOf(node, change)}`];
+  const host = stayingMasters(change)[0] ?? "";
+  return unschedulable ? [] : [{ do: "cordon", host, node, title: `make ${node} unschedulable`, commands }];
+}
+
+/** While the Node exists: cordon, delete finished pods that are in the way, drain. A gone host is only cordoned. */
+function planMasterDrains(world: World, change: Change): Step[] {
+  const cluster = answeredCluster(world);
+  const through = stayingMasters(change)[0] ?? "";
+  const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
+  const awaited = planAwaitedPods(leaving, world, change);
+  return leaving.flatMap((node, at): Step[] => {
+    const facts = cluster.nodes.find((candidate) => candidate.name === node);
+    if (facts === undefined) return [];
+    const cordon = cordonSteps(facts, change);
+    const pods = (cluster.pods[node] ?? []).filter(isEvictable);
+    const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
+    if (isDrained || isAcceptedGone(node, world, change)) return cordon;
+    // hosts that are drained later are put back with it if this drain is blocked
+    const others = leaving.slice(at).filter((name) => !isAcceptedGone(name, world, change));
+    return [
+      ...cordon,
+      ...planDeletion(node, through, finishedPodsInTheWay(node, cluster.pods[node] ?? [], world.budgets)),
+      planDrainStep(world, change, {
+        node,
+        others,
+        through,
+        pods,
+        awaits: awaited.get(node) ?? [],
+        cordons: cordon.length > 0,
+      }),
+    ];
+  });
+}
+
+interface DrainContext {
+  readonly node: string;
+  /** It, and those that leave and are drained after it. */
+  readonly others: readonly string[];
+  readonly through: string;
+  readonly pods: readonly PodFacts[];
+  readonly awaits: readonly ReadyPods[];
+  readonly cordons: boolean;
+}
+
+function planDrainStep(
+  world: World,
+  change: Change,
+  { node, others, through, pods, awaits, cordons }: DrainContext,
+): PlannedDrain {
+  const { timeout, blocked } = change.settings.drain;
+  const { commands, ...eviction } = evictionOf(node, pods, awaits, world, change);
+  const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => others.includes(name));
+  const back = blocked === "leave" ? undefined : { hosts, uncordon: cordons, knownLines: world.knownLines ?? {} };
+  return {
+    do: "drain",
+    host: through,
+    ...eviction,
+    back,
+    commands: [
+      ...commands,
+      `# if it is blocked after ${timeout} s, nothing that comes later is done, etcd is not touched, and`,
+      ...(back === undefined
+        ? [
+            `#   ${node} stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)`,
+          ]
+        : returnInWords(world, change, node, back)),
+    ],
+  };
+}
+
+/** What is put back, command by command, as far as it is known beforehand. */
+function returnInWords(
+  world: World,
+  change: Change,
+  node: string,
+  { hosts, uncordon, knownLines }: ReturningHosts,
+): string[] {
+  const names = Object.keys(hosts);
+  return [
+    uncordon ? sh`#   oc adm uncordon ${nodeNameOf(node, change)}` : `#   ${node} stays unschedulable, as it is now`,
+    ...Object.entries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
+      if (entry.kind === "command")
+        return [`#   ${balancer}: its pool stays without ${names.join(", ")}; only your own command can put that back`];
+      return names.map((name) => {
+        const lines = rememberedServers(world, change, balancer, knownLines[balancer] ?? {}, name);
+        if (typeof lines === "string") return `#   ${balancer}: ${name} stays out: ${lines}`;
+        const facts = answeredBalancer(world, change, balancer);
+        const load = facts.canReload && !entry.restart ? "reload" : "restart";
+        return `#   ${balancer}: put ${lines.join(", ")} of ${name} back where it stood; ${checkCommand(facts)}; ${sh`systemctl ${load} ${entry.service}`}; prove it UP`;
+      });
+    }),
+    ...names.map((name) => `#   ${name}: ${controllersPod.manifest} back from disabled/`),
+  ];
+}
+
+/** The lines of a leaving host that can be put back once they are out, `section server`; or why there are none. */
+function rememberedServers(
+  world: World,
+  change: Change,
+  balancer: string,
+  knownLines: KnownLines,
+  name: string,
+): string[] | string {
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts)) return "the load balancer cannot be asked";
+  const identity = identityAtBalancer(facts, name, change);
+  try {
+    const { restored } = restoreHostServers(
+      dropHostServers(facts.config, identity, change.settings.acknowledge).config,
+      knownLines,
+      identity,
+    );
+    if (restored.length === 0) return "where its lines stood is not remembered; put them back by hand";
+    return restored.map(({ section, server }) => escapeControls(`${server} (${section})`));
+  } catch (error) {
+    if (error instanceof Refusal) return error.message;
+    throw error;
+  }
+}
+
+/** Where a leaving host stands with the load balancers and the scheduler. */
+export interface NodeStanding {
+  /** Load balancers without a line of this host; those of the kind `command` always count as such. */
+  readonly out: readonly string[];
+  /** Load balancers that could not be asked. */
+  readonly unanswered: readonly string[];
+  readonly unschedulable: boolean;
+}
+
+/** As the hosts show it. */
+export function nodeStanding(world: World, change: Change, node: string): NodeStanding {
+  const out: string[] = [];
+  const unanswered: string[] = [];
+  // most nodes never were in a pool
+  const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
+  for (const [balancer, { kind }] of Object.entries(balancers)) {
+    const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
+    if (lines === undefined) unanswered.push(balancer);
+    else if (lines === 0) out.push(balancer);
+  }
+  const cluster = isReachable(world.cluster) ? world.cluster.nodes : [];
+  return {
+    out,
+    unanswered,
+    unschedulable: cluster.some((candidate) => candidate.name === node && candidate.unschedulable),
+  };
+}
+
+/** The pool of a load balancer of the kind `command` cannot be read, and does not count. */
+export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
+  const { unschedulable, out } = nodeStanding(world, change, name);
+  return unschedulable || out.some((balancer) => balancer in world.balancers);
+}
+
+function countServerLines(world: World, change: Change, balancer: string, node: string): number | undefined {
+  const facts = world.balancers[balancer];
+  if (!isReachable(facts) || facts.config.files.length === 0) return undefined;
+  return unlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
+}
+
+/** `out of the pools of lb-0, lb-1 and unschedulable`; empty when it is in full service. */
+export function nodeStandingInWords({ out, unanswered, unschedulable }: NodeStanding): string {
+  const text = [
+    ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
+    ...(unschedulable ? ["unschedulable"] : []),
+  ].join(" and ");
+  if (unanswered.length === 0) return text;
+  const unknown = `whether ${unanswered.join(", ")} has it could not be asked`;
+  return text === "" ? unknown : `${text} (${unknown})`;
+}

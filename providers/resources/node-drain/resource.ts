@@ -1,0 +1,70 @@
+/**
+ * Leaving masters and nodes are made unschedulable and drained (budgets honoured). A master's drain that is blocked
+ * stops the chain and says what blocks; then, as configured, everything is left as it is, or the Node is made
+ * schedulable, the server lines are put back, proved UP, and the controllers are switched on. A node's stops it once
+ * the other nodes are drained. Routers and the registry are scaled to the hosts that are left. delete forgets.
+ */
+import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
+import { ifReachable } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { type PartBrief, hostsInBrief } from "../../engine/pages/outline.ts";
+import { groupBy } from "../../formats/collections.ts";
+import { firstOfList } from "../../formats/text/quote.ts";
+import { cordonNode } from "./apply-cordon.ts";
+import { scaleWorkload } from "./apply-nodes.ts";
+import { deleteFinishedPods, drainNode } from "./apply.ts";
+import { planDrain } from "./plan.ts";
+
+export const nodeDrain = {
+  type: "NodeDrain",
+  name: "drain",
+  list: "masters",
+  retiresNodes: "while the Node is there",
+  asks: ["budgets", "room"],
+  plan: planDrain,
+  brief: drainInBrief,
+  actions: {
+    cordon: { apply: cordonNode, changes: "cluster" },
+    "delete-finished": { apply: deleteFinishedPods, changes: "cluster" },
+    drain: { apply: drainNode, changes: "cluster" },
+    "drain-node": { apply: drainNode, changes: "cluster" },
+    scale: { apply: scaleWorkload, changes: "cluster" },
+  },
+} satisfies ResourceKind;
+
+const mostTurnsNamed = 4;
+
+function drainInBrief(steps: readonly Step[], { cluster }: World, change: Change): PartBrief {
+  const scalings = steps.flatMap((step) =>
+    step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
+  );
+  if (scalings.length > 0) return { what: "scale", on: `${scalings.join(", ")}: no host is left for more` };
+  const nodes = [
+    ...new Set(steps.flatMap((step) => ("node" in step && typeof step.node === "string" ? [step.node] : []))),
+  ];
+  const pods = steps.flatMap((step) =>
+    step.do === "drain" || step.do === "drain-node"
+      ? (ifReachable(cluster)?.pods[step.node] ?? []).filter((pod) => mustMove(pod, step.pinned))
+      : [],
+  );
+  const count = pods.length === 0 ? "no pod moves" : countedNoun(pods.length, "pod moves", "pods move");
+  const waves = groupBy(
+    steps.flatMap(({ wave }) => wave ?? []),
+    ({ number }) => number,
+  );
+  if (waves.size === 0) {
+    const some = pods.length === 0 ? "" : `: ${firstOfList(pods.map(namespacedName), 2)}`;
+    return { what: "drain", on: `${hostsInBrief(nodes, change)}: ${count}${some}` };
+  }
+  const turns = [
+    nodes.filter((node) => !isLeavingNode(node, change)),
+    ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
+  ].filter((turn) => turn.length > 0);
+  if (turns.length > mostTurnsNamed)
+    return { what: "drain", on: `${count}: ${nodes.length} hosts in ${turns.length} turns` };
+  return { what: "drain", on: `${count}: ${turns.map((turn) => hostsInBrief(turn, change)).join(", then ")}` };
+}

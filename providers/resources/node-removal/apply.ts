@@ -1,0 +1,41 @@
+/** The Node of a leaving host is deleted, and stays away. */
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { disableService, hostOfChange, ocAsAdmin, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { waitSeconds } from "../../remote/machine/clock.ts";
+import { withWorkBeside } from "../../remote/machine/concurrently.ts";
+import { noteHeartbeats } from "../retirement-report/verification/apply.ts";
+
+/** A host's Node must outlive its etcd member: a missing Node counts as a finished retirement. */
+async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
+  const { world } = await session.look(change);
+  const view = stayingEtcd(world, change);
+  if (view === undefined)
+    throw new Error(`the Node ${node} is not deleted: no master that stays could say whether it is a member of etcd`);
+  const member = memberOfHost(node, change, view.etcd.members);
+  if (member !== undefined)
+    throw new Error(
+      `the Node ${node} is not deleted: ${view.host} says that it is still the etcd member ${member.id}; run \`pulumi up\` again, which removes that first`,
+    );
+}
+
+/** The first step behind all restarts, so the kubelets that stay are listened to from now on. */
+export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
+  withWorkBeside(async (begin) => {
+    begin(() => noteHeartbeats(context));
+    await disableService(context, host, unit);
+  });
+
+/** That of a master only after its member is gone. */
+export async function deleteNode(context: StepContext, step: Step<"delete-node">): Promise<void> {
+  if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
+  const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
+  await hostOfChange(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
+  // a kubelet that nobody could stop gets the time to register again; the resource's closing look sees it once more
+  if (step.unstopped === true) await waitSeconds(2);
+  if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))
+    throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);
+}

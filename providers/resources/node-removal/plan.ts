@@ -1,0 +1,53 @@
+/** Plans the end of a leaving host as a node. */
+import type { ServiceFacts } from "../../cluster/host/facts.ts";
+import { leavingAs, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
+import { isLeavingNode } from "../../engine/model/nodes.ts";
+import { answeredCluster, leavingMasterFacts } from "../../engine/model/planner.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Planner } from "../../engine/model/world.ts";
+import { sh } from "../../formats/text/quote.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "stop-node-service": { readonly unit: string };
+    /** `unstopped`: no step has proved its node service off. */
+    "delete-node": { readonly node: string; readonly unstopped?: true };
+  }
+}
+
+/** The node service first, so that nothing registers the Node again; then the Node. */
+export const planNodeRemoval: Planner = (world, change) =>
+  Object.keys(leavingAs(change, "node")).flatMap((node): Step[] => {
+    const facts = leavingMasterFacts(world, change, node);
+    const there = answeredCluster(world).nodes.some((candidate) => candidate.name === node);
+    const isPlain = isLeavingNode(node, change);
+    // only its Node shows that the machine still works for this cluster
+    if (isPlain && !there) return [];
+    // stopping flanneld stops docker, in which a member of etcd may run
+    const flannel = isPlain && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
+    const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
+    const name = nodeNameOf(node, change);
+    const host = stayingMasters(change)[0] ?? "";
+    const commands = [sh`oc delete node ${name}`];
+    return there
+      ? [
+          ...services,
+          {
+            do: "delete-node",
+            host,
+            node,
+            title: `delete the Node ${name}`,
+            commands,
+            ...(facts?.nodeService === undefined && { unstopped: true }),
+          },
+        ]
+      : services;
+  });
+
+function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {
+  if (!active && !enabled) return [];
+  const commands = [sh`systemctl disable --now ${unit}.service`];
+  const notes = requiredBy.length > 0 && { notes: [`systemd stops ${requiredBy.join(", ")} with it`] };
+  return [{ do: "stop-node-service", host, unit, title: `stop and disable ${unit}`, commands, ...notes }];
+}

@@ -1,0 +1,27 @@
+/**
+ * The Node objects: a leaving host's node service is stopped and disabled, a leaving node's flanneld too; then its Node
+ * is deleted, and proved to stay away. delete forgets.
+ */
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { hostsInBrief } from "../../engine/pages/outline.ts";
+import { deleteNode, stopNodeService } from "./apply.ts";
+import { planNodeRemoval } from "./plan.ts";
+
+export const nodeRemoval = {
+  type: "NodeRemoval",
+  name: "nodes",
+  list: "masters",
+  retiresNodes: "while the Node is there",
+  plan: planNodeRemoval,
+  brief: (steps, _world, change) => {
+    const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
+    const flannel = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
+    const who = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : hostsInBrief(nodes, change);
+    return { what: "node", on: `${who}: node service${flannel ? " and flanneld" : ""} off, Node deleted` };
+  },
+  removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
+  actions: {
+    "stop-node-service": { apply: stopNodeService, changes: "host" },
+    "delete-node": { apply: deleteNode, changes: "cluster" },
+  },
+} satisfies ResourceKind;

@@ -1,0 +1,57 @@
+/** Collects the facts for a decision: from every host that the configuration or an unfinished operation is about. */
+import { nodeIndexOf } from "../../checks/nodes/known-nodes.ts";
+import { changeOf, withNothingOpen, withRetirements } from "../../engine/ledger/change.ts";
+import type { DecisionFacts } from "../../engine/ledger/decision.ts";
+import { type Ledger, isUnfinished, listOperations } from "../../engine/ledger/ledger.ts";
+import {
+  addedMasters,
+  begunRetirements,
+  deletedMasters,
+  deletedNodes,
+  rejoinCandidates,
+} from "../../engine/ledger/requests.ts";
+import type { Session } from "../../engine/lifecycle/session.ts";
+import { withLogIns, withRejoining, withStaying } from "../../engine/model/change-edits.ts";
+import { logInsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
+import type { RemovalPlan } from "../../engine/model/world.ts";
+import { filterKeys, mapValues } from "../../formats/collections.ts";
+
+export async function surveyHosts(
+  session: Session,
+  ledger: Ledger,
+  removals: readonly RemovalPlan[],
+  isFirstRun: boolean,
+): Promise<DecisionFacts> {
+  const { settings } = session;
+  const arrivals = listOperations(ledger).filter(
+    ({ operation }) => operation.direction === "in" && isUnfinished(operation),
+  );
+  const added = isFirstRun ? [] : addedMasters(ledger, settings);
+  const joins = rejoinCandidates(ledger, settings);
+  const deleted = deletedMasters(ledger, settings);
+  const begun = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
+  const change = changeOf(withRetirements(withNothingOpen(ledger), { ...begun, ...deleted }), { settings, removals });
+
+  // the cluster is queried through the first master that answers, so those that may be out of it come last
+  const doubtful = new Set([...added, ...arrivals.map(({ name }) => name)]);
+  const declared = stayingHosts(change);
+  const stays = { ...filterKeys(declared, (name) => !doubtful.has(name)), ...declared };
+  const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
+  const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...logInsOf(change) };
+  const asks = isFirstRun ? (["undeclared"] as const) : doubtful.size > 0 ? (["allNodes"] as const) : [];
+  const wanted = withLogIns(withRejoining(withStaying(change, stays), joins), logIns);
+  const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), asks);
+
+  // without its Node, only the machine at a node's address can show whether the address is still that node's
+  const index = nodeIndexOf(world);
+  const withoutNode = filterKeys(nodes, (name) => {
+    const { node, machine } = ledger.hosts[name]?.node ?? {};
+    return machine !== undefined && index?.byName.has(node ?? name) === false && !(name in world.hosts);
+  });
+  const isUnclear = arrivals.some(({ operation }) => operation.inherited === true);
+  return {
+    survey,
+    world: { ...world, hosts: { ...world.hosts, ...(await session.hosts(withoutNode)) } },
+    wasInterrupted: isUnclear && (await session.driver.probes.wasLastRunInterrupted(session.archive)),
+  };
+}

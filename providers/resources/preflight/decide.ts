@@ -1,0 +1,109 @@
+/** Decides the operations of a run, once, from the ledger, the configuration and the facts. */
+import { decideMembers } from "../../checks/etcd/member-changes.ts";
+import { releaseIdentities } from "../../checks/host-identities.ts";
+import { resumeInherited, unclearOperations } from "../../checks/inherited.ts";
+import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
+import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/departures.ts";
+import { decideLateReturns, decideReturns } from "../../checks/list-of-masters/returns.ts";
+import { decideNodes } from "../../checks/nodes/departures.ts";
+import { shareRun } from "../../checks/shared-runs.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import { changeOf, withNothingOpen } from "../../engine/ledger/change.ts";
+import type { Decision, DecisionFacts, Situation } from "../../engine/ledger/decision.ts";
+import { withRecordedEnds } from "../../engine/ledger/ends.ts";
+import {
+  type Ledger,
+  type OperationRole,
+  fieldOf,
+  operationsOn,
+  withDeclaredLines,
+  withField,
+  withOperations,
+} from "../../engine/ledger/ledger.ts";
+import { withSharedBalancers } from "../../engine/ledger/shared-balancers.ts";
+import { withHostNames } from "../../engine/model/change-edits.ts";
+import { hostNamesOf, membersDown } from "../../engine/model/change-hosts.ts";
+import { withSeenNames } from "../../engine/model/host-names.ts";
+import { usesFlannel } from "../../engine/model/planner.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
+
+export interface DecisionContext {
+  /** Names this run, with its date. */
+  readonly run: string;
+  readonly isFirstRun: boolean;
+  /** The risks that were acknowledged at the last `up`. */
+  readonly acknowledged: readonly string[];
+}
+
+/** Flannel's files on nodes are edited when the nodes answer again, and etcd.conf when a member is back. */
+const hasSilentHostsIn = (world: World, change: Change): boolean =>
+  membersDown(change).length > 0 ||
+  (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
+
+export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionContext): Decision {
+  const { world, survey } = facts;
+  const { settings } = survey;
+  const newId = (role: OperationRole, name: string): string =>
+    `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
+  const known = resumeInherited(withRecordedEnds(stored, world, survey), facts, newId);
+  const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
+  /** The declared hosts, of which these masters come back. */
+  const declared = (returning: Ledger): Change =>
+    withSeenNames(world, withHostNames(changeOf(returning, survey), names));
+  const surveyed: Situation = {
+    ledger: known,
+    world,
+    change: declared(withNothingOpen(known)),
+    isFirstRun: context.isFirstRun,
+    hasSilentHosts: hasSilentHostsIn(world, survey),
+    newId,
+  };
+
+  // who comes back is decided first: all other decisions are about the masters that remain
+  const returns = decideReturns(surveyed);
+  const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
+  const change = declared(
+    withOperations(withNothingOpen(known), "master", {
+      ...operationsOn(withNothingOpen(known), "master"),
+      ...openReturns,
+    }),
+  );
+  const situation = { ...surveyed, change };
+  const retirements = decideRetirements(situation, survey);
+  const lateReturns = decideLateReturns(situation, returns);
+  const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
+  const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
+  // a deleted line that starts no retirement may still leave a former member in the lists
+  const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
+  const members = decideMembers(situation, masters, retiring);
+  const nodes = decideNodes(situation);
+
+  let ledger = withOperations(withOperations(known, "master", masters), "etcd", members);
+  ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
+  ledger = withField(ledger, "identity", releaseIdentities(known, ledger, world, change));
+  ledger = withDeclaredLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
+  ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
+  const shared = shareRun(ledger, situation, nodes.present);
+  const unclear = unclearOperations(shared.ledger);
+  const wrongHosts = [...retirements.refusals, ...nodes.refusals];
+  const refusals = wrongHosts.length > 0 ? wrongHosts : refuseOldState(retirements, nodes.deleted, situation);
+  return {
+    ledger: shared.ledger,
+    stored,
+    acknowledged: context.acknowledged,
+    refusals: refusals.length > 0 ? refusals : shared.refusals,
+    unclear,
+    remarks: {
+      notes: [...unclear.map(({ message }) => message), ...nodes.notes],
+      left: [...shared.left, ...nodes.left],
+    },
+    named: retirements.named,
+    over: retirements.over,
+    presentNodes: nodes.present,
+    knewNodes: Object.keys(fieldOf(stored, "node")).length > 0,
+    hasSilentHosts: surveyed.hasSilentHosts,
+  };
+}

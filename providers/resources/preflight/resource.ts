@@ -1,0 +1,76 @@
+/**
+ * The gate of the chain: asks everything, before anything changes, and refuses with every reason at once.
+ * create/update touch nothing on the hosts. It never repairs.
+ */
+import { withRememberedEgress } from "../../actions/remembered-egress.ts";
+import { resumedRetirements, withRecordedDependents } from "../../checks/dependents.ts";
+import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
+import { identitiesToKeep } from "../../checks/host-identities.ts";
+import { refuseDeclaredAgain } from "../../checks/list-of-masters/changed-list.ts";
+import { refuseEmptyMachines } from "../../checks/list-of-masters/new-machines.ts";
+import { refuseOtherReturn } from "../../checks/list-of-masters/returning-masters.ts";
+import { fieldOf, linesIn, withField } from "../../engine/ledger/ledger.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { textListIn } from "../../engine/model/inputs.ts";
+import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { addressesOf } from "../../formats/roles.ts";
+import { mastersWithoutEtcd } from "../../formats/settings.ts";
+import { surveyHosts } from "./collect.ts";
+import { decide } from "./decide.ts";
+import { judgeChange } from "./run-checks.ts";
+
+export const preflight = {
+  type: "Preflight",
+  name: "preflight",
+  inputs: ({ acknowledge, etcd, masters }) => ({
+    acknowledge,
+    // an empty input is left out, so that it makes no difference to older states
+    ...filterKeys(
+      { etcdHosts: addressesOf(etcd.hosts), withoutEtcd: mastersWithoutEtcd({ masters }) },
+      (_key, value) => Object.keys(value).length > 0,
+    ),
+  }),
+  list: "masters",
+  retiresNodes: "until done",
+  also: ["acknowledge", "etcdHosts", "withoutEtcd"],
+  asks: [
+    "budgets",
+    "room",
+    "storage",
+    "egress",
+    "sdn",
+    "leftovers",
+    "hostsCleanup",
+    "hostsRestore",
+    "survey",
+    "ansible",
+    "git",
+    "forReturn",
+    "profiles",
+  ],
+  plan: () => [],
+  decide: async (session, olds, stored, removals) => {
+    const isFirstRun = !("masters" in olds);
+    const context = { run: session.set, isFirstRun, acknowledged: textListIn(olds["acknowledge"]) };
+    return decide(stored, await surveyHosts(session, stored, removals, isFirstRun), context);
+  },
+  judge: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
+    const again = refuseDeclaredAgain(world, change, before, stored);
+    const first =
+      again.length > 0 ? again : [...refuseOtherReturn(world, change), ...refuseEmptyMachines(world, change, before)];
+    if (first.length > 0) return { refusals: first, passing: [], notes: [] };
+    const resumed = resumedRetirements(stored);
+    const judged = judgeChange(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
+    const isRefused = judged.refusals.length + judged.passing.length > 0;
+    return isRefused ? { ...judged, refusals: [...unclear, ...judged.refusals] } : judged;
+  },
+  bind: (world, change, { ledger, stored, acknowledged }) => {
+    const masters = linesIn(stored, "master");
+    const before = Object.keys(masters).length === 0 ? undefined : masters;
+    const identities = identitiesToKeep(world, change, { known: fieldOf(ledger, "identity"), before, acknowledged });
+    const identified = withRememberedEgress(withField(ledger, "identity", identities), world, change);
+    return withRecordedDependents(identified, world, withLeavingNodes(change), resumedRetirements(stored));
+  },
+  notes: formerMemberNotes,
+} satisfies ResourceKind;

@@ -1,0 +1,165 @@
+/**
+ * May the change be done? Every check runs before anything is touched, and all refusals are reported at once. The
+ * checks lie in files named after the sections of docs/refusals.md. A host that is not the one meant is reported alone,
+ * since any other refusal would be about the wrong host. Work that an interrupted run has done is never a reason.
+ */
+import { etcdHealth } from "../../actions/etcd/health.ts";
+import { checkBackupRoom } from "../../checks/backups-and-room.ts";
+import { checkRoom } from "../../checks/capacity.ts";
+import { checkAuthorities } from "../../checks/certificate-authorities.ts";
+import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
+import { checkDependents, checkReturningEgress } from "../../checks/dependents.ts";
+import { checkDrains, checkNodeServices } from "../../checks/drain.ts";
+import { checkJoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
+import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "../../checks/etcd/members.ts";
+import { checkQuorum } from "../../checks/etcd/quorum.ts";
+import { checkHostsFiles } from "../../checks/hosts-files.ts";
+import { checkInventory } from "../../checks/inventory.ts";
+import { checkAdoption, checkNodeNames } from "../../checks/list-of-masters/adopt-declared-masters.ts";
+import { checkListChange } from "../../checks/list-of-masters/changed-list.ts";
+import { refuseTakenFromDeclared } from "../../checks/list-of-masters/departures.ts";
+import { checkReturns } from "../../checks/list-of-masters/returning-masters.ts";
+import { checkUndeclaredMasters } from "../../checks/list-of-masters/undeclared-masters.ts";
+import { checkCommandPorts, checkLoadBalancers, checkLoneServers } from "../../checks/load-balancers.ts";
+import { checkLeavingNodes, checkPoolsOfNodes, checkRoutersElsewhere } from "../../checks/nodes/checks.ts";
+import { checkControllersLease, checkGoneHosts, checkWaitingRestarts } from "../../checks/notes.ts";
+import { checkEdits, checkNodes, checkUndeclaredNodes, checkUnmarkedNotes } from "../../checks/other-files.ts";
+import { checkChangedHosts, checkEarlyAcceptance } from "../../checks/reaching-the-hosts/changed-hosts.ts";
+import { checkClocks } from "../../checks/reaching-the-hosts/clocks.ts";
+import {
+  checkLeavingHosts,
+  checkStayingHosts,
+  refuseCommonSilence,
+} from "../../checks/reaching-the-hosts/unreachable.ts";
+import {
+  refuseAmbiguousNodes,
+  refuseMixedUpAddresses,
+  refuseUnknownAddresses,
+  refuseWrongAddresses,
+} from "../../checks/reaching-the-hosts/wrong-addresses.ts";
+import { checkLeftovers, refuseAskingInVain } from "../../checks/who-still-asks-a-leaving-master.ts";
+import { type HostAddresses, ifReachable } from "../../cluster/host/facts.ts";
+import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
+import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
+import { type Judgement, type PreflightCheck, joinJudgements } from "../../engine/model/check-result.ts";
+import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
+import { withoutDoubles } from "../../formats/text/refusal.ts";
+
+/** These have the leaving nodes among the hosts that leave. */
+const checksOfNodesToo = new Set([
+  checkPoolsOfNodes,
+  checkDrains,
+  checkRoom,
+  checkInventory,
+  checkUndeclaredNodes,
+  checkLeftovers,
+  checkHostsFiles,
+]);
+
+/**
+ * @param before the masters of the last `up`; undefined when the cluster is adopted
+ * @param known the hosts' identities at that time
+ * @param acknowledged the risks that were acknowledged at that time
+ * @param resumed the hosts whose retirement was unfinished at that time
+ */
+export function judgeChange(
+  world: World,
+  change: Change,
+  before: HostAddresses | undefined,
+  known: RememberedHosts = {},
+  acknowledged: readonly string[] = [],
+  resumed: readonly string[] = [],
+): Judgement {
+  const cause = refuseCommonSilence(world, change);
+  if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
+  const unknown = refuseUnknownAddresses(world, change);
+  const wrong = [
+    // a mistyped address is reported together with the other changes of the list
+    ...(unknown.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
+    ...unknown,
+    ...refuseTakenFromDeclared(change),
+    ...refuseMixedUpAddresses(world, change),
+    ...refuseWrongAddresses(world, onlyLeavingAs(change, "master"), before),
+    ...refuseAmbiguousNodes(world, change),
+    ...refuseEtcdElsewhere(world, change),
+    ...refuseAskingInVain(world, change),
+  ];
+  if (wrong.length > 0) return { refusals: wrong, passing: [], notes: [] };
+  const checks: PreflightCheck[] = [
+    checkListChange,
+    checkStayingHosts,
+    checkClocks,
+    checkMembers,
+    checkUndeclaredMasters,
+    checkQuorum,
+    etcdHealth,
+    checkJoins,
+    checkReturns,
+    checkReturningEgress,
+    checkMembersDown,
+    checkAdoption,
+    checkNodeNames,
+    checkLoadBalancers,
+    checkCommandPorts,
+    checkLoneServers,
+    checkLeavingHosts,
+    checkNodeServices,
+    checkLeavingNodes,
+    checkPoolsOfNodes,
+    checkRoutersElsewhere,
+    checkDrains,
+    checkRoom,
+    checkAuthorities,
+    checkInventory,
+    checkNodes,
+    checkUndeclaredNodes,
+    checkBackupRoom,
+    checkEtcdEndpoints,
+    checkEdits,
+    checkUnmarkedNotes,
+    checkLeftovers,
+    checkHostsFiles,
+    checkControllersLease,
+    checkDegradedMasters,
+    checkCordonedMasters,
+    checkGoneHosts,
+    checkWaitingRestarts,
+    checkEarlyAcceptance,
+  ];
+  const results = checks.map((check) =>
+    runCheck(check.name, () => check(world, checksOfNodesToo.has(check) ? withLeavingNodes(change) : change, before)),
+  );
+  results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
+  results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
+  const all = joinJudgements(results);
+  const [refusals, passing] = [withoutDoubles(all.refusals), withoutDoubles(all.passing)];
+  const isPassing = isElectingLeader(world, change);
+  return {
+    ...all,
+    refusals: isPassing ? [] : refusals,
+    passing: isPassing ? [...refusals, ...passing] : passing,
+    notes: [...new Set(all.notes)],
+  };
+}
+
+/** A killed run may just have stopped etcd's leader. Until another is elected, any refusal may be due to that. */
+const isElectingLeader = ({ hosts }: World, change: Change): boolean =>
+  leavingHostNames(change).some((name) => {
+    const facts = ifReachable(hosts[name]);
+    return facts?.disabledPods.includes("etcd.yaml") === true || facts?.etcdService?.enabled === false;
+  }) && Object.keys(stayingAs(change, "etcd")).some((name) => ifReachable(hosts[name])?.etcd?.healthy === false);
+
+/** @throws Error when a check cannot come to an end: then nothing is known, and nothing may be done */
+function runCheck(name: string, check: () => Partial<Judgement>): Partial<Judgement> {
+  try {
+    return check();
+  } catch (error) {
+    throw new Error(
+      `Preflight's check "${name}" failed, so nothing is done (a fault of this program: please report it)`,
+      {
+        cause: error,
+      },
+    );
+  }
+}

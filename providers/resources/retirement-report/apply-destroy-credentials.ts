@@ -1,0 +1,170 @@
+/** Destroys the credentials on a retired host that a verified archive holds, and proves that they are gone. */
+import { join } from "node:path";
+import { z } from "zod";
+import { hashFile, readManifest, tarArchivesIn } from "../../backup/store/local-archive.ts";
+import { objectionToDestroying } from "../../checks/destroying-credentials.ts";
+import { probeDestroyableFiles } from "../../cluster/credentials/collect.ts";
+import { destroyFilesScript, shredFileCommands } from "../../cluster/credentials/destroy-script.ts";
+import type { HashedFile } from "../../cluster/credentials/facts.ts";
+import { isHomeKubeconfig, isRestorable } from "../../cluster/credentials/paths.ts";
+import { destroyableCredentials } from "../../cluster/credentials/table.ts";
+import { masterPaths } from "../../cluster/paths.ts";
+import type { StepContext } from "../../engine/lifecycle/session.ts";
+import { hostOfChange } from "../../engine/lifecycle/step-context.ts";
+import type { Step } from "../../engine/model/step.ts";
+import { escapeControls, firstOfList, lastLines } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { readOwnMachineId } from "../../remote/machine/local-host.ts";
+import { retiredAs } from "./plan.ts";
+
+/** Different files that one command destroys. */
+const atOnce = 50;
+
+/** Seconds for one file: shred overwrites it three times and renames it once per letter, syncing each time. */
+const secondsPerFile = 6;
+
+/**
+ * Safe to run twice: what is gone is not asked for again.
+ * @param root put in front of every path on the host; for tests
+ * @throws Refusal when it may not be done; Error with what is left; both say how it goes on
+ */
+export async function destroyCredentials(
+  context: StepContext,
+  { host: name }: Pick<Step<"destroy-credentials">, "host">,
+  root = "",
+): Promise<void> {
+  const { session, change, say } = context;
+  const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
+  const host = hostOfChange(context, name);
+  const there = await probeDestroyableFiles(host, table, root);
+  if (there.length === 0) {
+    say(`${name}: none of the credentials that may be destroyed is there`);
+    return;
+  }
+  const machine = await checkPermission(context, name);
+  const folder = join(session.archive, name);
+  const saved = await savedFiles(folder, { name, machine }, new Set(there.flatMap(archiveKeysOf)));
+  if (saved === undefined) throw credentialsKept(name, `no archive of it in ${folder} is whole`);
+  const ours = there
+    .filter((file) => archiveKeysOf(file).some((key) => saved.has(key)))
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
+  const contents = [...new Set(ours.map(({ sha256 }) => sha256))];
+  const errors: string[] = [];
+  for (let from = 0; from < contents.length; from += atOnce) {
+    const now = contents.slice(from, from + atOnce);
+    const files = ours.filter(({ sha256 }) => now.includes(sha256));
+    const { stderr } = await host.run(destroyFilesScript(machine, files, root), {
+      what: "destroying credentials",
+      deadline: 30 + secondsPerFile * files.length,
+    });
+    errors.push(...lastLines(stderr, 3));
+  }
+  const still = new Set((await probeDestroyableFiles(host, table, root)).map(({ path }) => path));
+  const left = ours.filter(({ path }) => still.has(path));
+  if (left.length > 0) throw new Error(notDestroyed(name, left, errors));
+  say(`${name}: ${ours.length} files with credentials are destroyed; the archives in ${folder} hold them`);
+  const unsaved = there.filter((file) => !ours.includes(file)).map(({ path }) => path);
+  if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${firstOfList(unsaved, 12)}`);
+}
+
+/** @throws Refusal; @returns the host's machine id */
+async function checkPermission({ session, learnt, change: wanted }: StepContext, name: string): Promise<string> {
+  session.forget();
+  const { world, change } = await session.look(wanted);
+  const here = await readOwnMachineId();
+  const why = objectionToDestroying(name, { world, change, known: learnt.known, here });
+  const machine = learnt.known[name]?.machine;
+  if (why !== undefined || machine === undefined) throw credentialsKept(name, why ?? "its machine id is not known");
+  return machine;
+}
+
+/**
+ * Users' kubeconfigs go first, since the master's own files show which servers are this cluster's. master-config.yaml
+ * is next: without it, no later backup of the half-emptied host is taken.
+ */
+const rankOf = ({ path }: HashedFile): number =>
+  isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
+
+/** An archive must hold the file under its own name, or a return could not put it back. */
+export const archiveKey = (path: string, sha256: string): string => `${sha256} ${path}`;
+const archiveKeysOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
+  [path, listedAs].map((name) => archiveKey(name, sha256));
+
+const howToGoOn =
+  "run `pulumi up` again; or set openshift-masters:credentials to keep, and the next `pulumi up` reports the commands to do it by hand";
+
+const credentialsKept = (name: string, why: string): Refusal =>
+  new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${why}. Mend that and ${howToGoOn}`);
+
+const notDestroyed = (name: string, left: readonly HashedFile[], errors: readonly string[]): string =>
+  `${left.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
+  `Destroy them there as root: ${shredFileCommands(left.slice(0, 12)).join("; ")}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${howToGoOn}`;
+
+/** The parts of a manifest that show which files its archive holds. */
+const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
+const manifest = z.object({
+  host: z.string(),
+  machineId: z.string(),
+  sha256,
+  takenAt: z.iso.datetime(),
+  entries: z.array(
+    z.object({
+      path: z.string(),
+      type: z.string(),
+      size: z.number(),
+      sha256: sha256.optional(),
+      target: z.string().optional(),
+    }),
+  ),
+  encrypted: z.object({}).optional(),
+  stored: z.object({ sha256 }).optional(),
+});
+
+/** An archive, and the wanted files that its manifest lists. */
+interface CandidateArchive {
+  readonly archive: string;
+  readonly takenAt: string;
+  /** The hash of the stored file, encrypted or not. */
+  readonly sha256: string;
+  readonly holds: readonly string[];
+}
+
+/**
+ * Looks through the archives of a machine, the newest first, until each wanted file is found. Only one whose bytes are
+ * what its manifest says counts.
+ * @param folder of that host's archives
+ * @param wanted the `archiveKey` of each file
+ * @returns which of them are saved; undefined when no archive is whole
+ */
+export async function savedFiles(
+  folder: string,
+  { name, machine }: { readonly name: string; readonly machine: string },
+  wanted: ReadonlySet<string>,
+): Promise<ReadonlySet<string> | undefined> {
+  const listed: CandidateArchive[] = [];
+  for (const archive of await tarArchivesIn(folder)) {
+    const { data } = manifest.safeParse(await readManifest(archive));
+    if (data?.host !== name || data.machineId !== machine) continue;
+    // without that the encrypted file could not be compared with anything
+    if (data.encrypted !== undefined && data.stored === undefined) continue;
+    const holds = restorableKeys(data.entries).filter((key) => wanted.has(key));
+    listed.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds });
+  }
+  let saved: Set<string> | undefined;
+  for (const candidate of listed.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
+    const soFar = saved;
+    if (soFar !== undefined && candidate.holds.every((key) => soFar.has(key))) continue;
+    if ((await hashFile(candidate.archive).catch(() => "")) !== candidate.sha256) continue;
+    saved = new Set([...(saved ?? []), ...candidate.holds]);
+  }
+  return saved;
+}
+
+/** A hard link has the content of its target. */
+function restorableKeys(entries: z.infer<typeof manifest>["entries"]): string[] {
+  const files = new Map(entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
+  return entries.flatMap(({ path, type, target = "" }) => {
+    const { sha256: hash, size = 0 } = files.get(type === "link" ? target : path) ?? {};
+    return hash !== undefined && isRestorable(path, size) ? archiveKey(`/${path}`, hash) : [];
+  });
+}

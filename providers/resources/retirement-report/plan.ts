@@ -1,0 +1,75 @@
+/** Plans the report on each leaving host, and the destruction of its credentials if that is configured. */
+import { leftoverFindings, staysOtherwise } from "../../checks/leftovers/findings.ts";
+import { unsearchedPlaces } from "../../checks/leftovers/format.ts";
+import { plannedShredCommands } from "../../cluster/credentials/destroy-script.ts";
+import { type RetiredAs, destroyableCredentials } from "../../cluster/credentials/table.ts";
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { Finding } from "../../cluster/leftovers/finding.ts";
+import { leavesAs, leavingAs, staysAs } from "../../engine/model/change-hosts.ts";
+import type { Step } from "../../engine/model/step.ts";
+import type { Change, Planner } from "../../engine/model/world.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    report: {
+      /** The places that still name the retired host. */
+      readonly findings: readonly Finding[];
+      readonly notSwept: readonly string[];
+      /** Why it is not looked at: it is gone. */
+      readonly gone: string | undefined;
+      /** The step before has destroyed what it may. */
+      readonly destroyed?: true;
+      /** Absent: as a master. */
+      readonly as?: RetiredAs;
+    };
+    /** The files are looked for when the step runs. */
+    "destroy-credentials": object;
+  }
+}
+
+/** Credentials are destroyed before the report, so that it lists what is left. */
+export const planReport: Planner = (world, change) => {
+  const all = leftoverFindings(world, change);
+  return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, at): Step[] => {
+    const facts = world.hosts[host];
+    const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
+    const as = retiredAs(host, change);
+    // no archive holds the credentials of a node
+    const isSaved = as !== "node" && !staysOtherwise(host, world, change);
+    const destroys = change.settings.credentials === "destroy" && gone === undefined && isSaved;
+    const there = destroys ? "which credentials are left on it" : "which credentials are on it";
+    return [
+      ...(destroys ? [destruction(host, change)] : []),
+      {
+        do: "report",
+        host,
+        findings: all.filter(({ leaving }) => leaving === host),
+        notSwept: unsearchedPlaces(world),
+        gone,
+        ...(destroys ? { destroyed: true } : at === 0 && { beside: true }),
+        ...(as !== "master" && { as }),
+        title:
+          as === "staying master"
+            ? "report who still names its etcd; nothing is changed"
+            : `report who still names it, and ${gone === undefined ? there : "what must be assumed to be on it"}; nothing is changed`,
+      },
+    ];
+  });
+};
+
+export function retiredAs(host: string, change: Change): RetiredAs {
+  if (leavesAs(host, change, "master")) return "master";
+  if (leavesAs(host, change, "node")) return "node";
+  return staysAs(host, change, "master") ? "staying master" : "etcd";
+}
+
+function destruction(host: string, change: Change): Step {
+  const { directory, archive } = change.settings.backup;
+  return {
+    do: "destroy-credentials",
+    host,
+    title: `destroy the credentials there that a verified archive in ${archive}/${host}/ here holds; ${directory}/${host}, /var/lib/etcd and ssh keys stay`,
+    commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
+    notes: ["only what is there then, only on the machine that left, and nothing on a network mount"],
+  };
+}

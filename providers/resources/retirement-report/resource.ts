@@ -1,0 +1,61 @@
+/**
+ * Reports whether the cluster works as before, what still names a retired host, and which credentials are on it. With
+ * `credentials: destroy` an update first destroys those that an off-host archive holds; otherwise it changes nothing.
+ * Its last step records the end of the run's operations on the masters. delete forgets. It never destroys backups, etcd's data or ssh keys.
+ */
+import { recordEnd } from "../../actions/apply-record-end.ts";
+import { planEnd } from "../../engine/ledger/ends.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { retiringHosts } from "../../engine/model/change-hosts.ts";
+import { leavingNodeNames } from "../../engine/model/nodes.ts";
+import { hostsInBrief } from "../../engine/pages/outline.ts";
+import type { RetirementRecord } from "../../engine/pages/retirement-record.ts";
+import { filterKeys } from "../../formats/collections.ts";
+import { destroyCredentials } from "./apply-destroy-credentials.ts";
+import { reportRetirement } from "./apply.ts";
+import { planReport } from "./plan.ts";
+import { proveCluster } from "./verification/apply.ts";
+import { planProof } from "./verification/plan.ts";
+
+export const retirementReport = {
+  type: "RetirementReport",
+  name: "report",
+  outputs: ["report"],
+  list: "masters",
+  retiresNodes: "until done",
+  asks: ["leftovers", "sdn"],
+  plan: (world, change) => [...planProof(world, change), ...planReport(world, change), ...planEnd(change)],
+  brief: (steps, _world, change) => {
+    const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
+    if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
+    if ([...retiringHosts(change), ...leavingNodeNames(change)].length === 0)
+      return {
+        what: "report",
+        on: `Nodes and controllers; who still names the etcd of ${hostsInBrief(leaving, change)}`,
+      };
+    const cleared = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
+    const where = cleared.length === leaving.length ? "there" : `on ${hostsInBrief(cleared, change)}`;
+    return {
+      what: "report",
+      on: `Nodes and controllers; who still names ${leaving.length > 2 ? "them" : hostsInBrief(leaving, change)}; credentials ${cleared.length === 0 ? "there" : `${where} are destroyed`}`,
+    };
+  },
+  always: true,
+  actions: {
+    "prove-cluster": { apply: proveCluster, changes: "nothing" },
+    "destroy-credentials": { apply: destroyCredentials, changes: "host" },
+    report: { apply: reportRetirement, changes: "nothing" },
+    "record-end": { apply: recordEnd, changes: "nothing" },
+  },
+  remember: (records, before, back = []) => ({
+    report: {
+      ...filterKeys(
+        (before["report"] ?? {}) as Record<string, RetirementRecord>,
+        (name, { as }) => !back.includes(name) || as === "staying master",
+      ),
+      ...Object.fromEntries(
+        records.flatMap(({ step, record }) => (step.do === "report" ? [[step.host, record] as const] : [])),
+      ),
+    },
+  }),
+} satisfies ResourceKind;

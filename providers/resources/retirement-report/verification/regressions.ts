@@ -1,0 +1,134 @@
+/** What works worse in the cluster than before the run, one sentence each. */
+import { controllerKey, isEvictable } from "../../../actions/drain/dry-run.ts";
+import type { ClusterBefore } from "../../../cluster/api/initial-state.ts";
+import type { NodeBeat, PendingPod, ProofFacts } from "../../../cluster/api/progress.ts";
+import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../../cluster/api/watched-leases.ts";
+import { groupBy } from "../../../formats/collections.ts";
+import { escapeControls, firstOfList } from "../../../formats/text/quote.ts";
+
+export interface Trouble {
+  readonly says: string;
+  /** It may pass by itself, and is waited for. */
+  readonly passes: boolean;
+}
+
+/** Kubelets and controllers write times by their own clocks, so only a time that changes shows life. */
+export interface ProofProgress {
+  /** When each Node's kubelet had been heard last, as the first answer has it. */
+  readonly first: Readonly<Record<string, number>>;
+  readonly leases: WatchedLeases;
+}
+export const noProgress: ProofProgress = { first: {}, leases: {} };
+
+/** @param at in seconds, by the clock of whoever asks */
+export const addAnswer = (
+  { first, leases }: ProofProgress,
+  { nodes, leases: now }: ProofFacts,
+  at: number,
+): ProofProgress => ({
+  first: { ...Object.fromEntries(nodes.map(({ name, heard }) => [name, heard])), ...first },
+  leases: watchLeases(leases, now, at),
+});
+
+export interface ProofQuestion {
+  readonly before: ClusterBefore;
+  /** Declared names of the hosts that leave. */
+  readonly leaving: readonly string[];
+  /** The declared name of a Node. */
+  readonly declared: (node: string) => string;
+  /** When the last API was started, in seconds since the epoch; 0: unknown. */
+  readonly since: number;
+  /** Seconds since the first question. */
+  readonly elapsed: number;
+}
+
+/** Seconds that two hosts' clocks may differ. */
+const mostClockSkew = 60;
+/** Seconds that the scheduler gets to retry a pod that it could not place. */
+const secondsToReschedule = 30;
+/** The most names in a sentence, and the most sentences. */
+const [mostNames, mostSentences] = [3, 12];
+
+export function troublesOf(facts: ProofFacts, proof: ProofProgress, at: number, known: ProofQuestion): Trouble[] {
+  const all = [
+    ...facts.unknown.map((why) => passingTrouble(`the cluster could not be asked: ${why}`)),
+    ...nodeTroubles(facts.nodes, proof, known),
+    ...unrenewedLeases(proof.leases, at).map(passingTrouble),
+    ...podTroubles(facts.pending, known),
+  ];
+  const more = all.slice(mostSentences);
+  return more.length === 0
+    ? all
+    : [...all.slice(0, mostSentences), { says: `and ${more.length} more`, passes: more.some(({ passes }) => passes) }];
+}
+
+const passingTrouble = (says: string): Trouble => ({ says, passes: true });
+
+function nodeTroubles(nodes: readonly NodeBeat[], { first }: ProofProgress, known: ProofQuestion): Trouble[] {
+  const { before, leaving, declared, since } = known;
+  const wasReady = before.nodes ?? {};
+  const staying = nodes
+    .map((node) => ({ ...node, name: declared(node.name), first: first[node.name] ?? node.heard }))
+    .filter(({ name }) => !leaving.includes(name));
+  const isThere = new Set(staying.map(({ name }) => name));
+  const gone = Object.keys(wasReady).filter((name) => wasReady[name] && !isThere.has(name) && !leaving.includes(name));
+  const isHeard = (node: (typeof staying)[number]): boolean =>
+    node.heard === 0 || node.heard > node.first || (since > 0 && node.heard > (since + mostClockSkew) * 1000);
+  const down = staying.filter(({ ready }) => !ready);
+  const old = down.filter(({ name }) => wasReady[name] === false);
+  const why = ({ message }: NodeBeat): string => (message === "" ? "it gives no reason" : message);
+  return [
+    ...troublesByReason(
+      down.filter((node) => !old.includes(node)),
+      (names, isSingle) => passingTrouble(`${names} ${isSingle ? "is" : "are"} NotReady: `),
+      why,
+    ),
+    ...troublesByReason(
+      old,
+      (names, isSingle) => ({
+        says: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
+        passes: false,
+      }),
+      why,
+    ),
+    ...troublesByReason(
+      staying.filter((node) => node.ready && !isHeard(node)),
+      (names, isSingle) => passingTrouble(`${names} ${isSingle ? "is" : "are"} called Ready, but `),
+      () => "sent no heartbeat since the last API restarted; look at the node service there",
+    ),
+    ...(nodes.length === 0
+      ? []
+      : troublesByReason(
+          gone.map((name) => ({ name })),
+          (names, isSingle) => passingTrouble(`${names} ${isSingle ? "was" : "were"} Ready before this run, and `),
+          () => "the cluster has no such Node any more",
+        )),
+  ];
+}
+
+/** Pods that took the place of those that the drain moved: of the same owner. */
+function podTroubles(pending: readonly PendingPod[], { before, leaving, elapsed }: ProofQuestion): Trouble[] {
+  const moved = new Set(leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)));
+  const theirs = pending.filter((pod) => pod.controller !== "" && moved.has(controllerKey(pod)));
+  return troublesByReason(
+    theirs.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
+    (names, isSingle, { placed, reason }) => ({
+      says: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
+      passes: placed || reason === "" || elapsed < secondsToReschedule,
+    }),
+    ({ reason }) => (reason === "" ? "nobody says why" : reason),
+  );
+}
+
+/** One sentence for all that have the same reason: a cluster may lose 300 Nodes at once. */
+function troublesByReason<T extends { readonly name: string }>(
+  some: readonly T[],
+  head: (names: string, isSingle: boolean, first: T) => Trouble,
+  reason: (item: T) => string,
+): Trouble[] {
+  return [...groupBy(some, reason)].map(([why, group]) => {
+    const names = group.map(({ name }) => name);
+    const { says, passes } = head(firstOfList(names, mostNames), group.length === 1, group[0]);
+    return { says: `${says}${why}`, passes };
+  });
+}

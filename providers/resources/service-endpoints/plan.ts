@@ -1,0 +1,33 @@
+/** ServiceEndpoints: the addresses of the `kubernetes` service. */
+import { leavingAs, stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { answeredCluster, nobodyLeaves } from "../../engine/model/planner.ts";
+import type { Planner } from "../../engine/model/world.ts";
+import { sh } from "../../formats/text/quote.ts";
+
+declare module "../../engine/model/step.ts" {
+  interface Steps {
+    "await-endpoints": { readonly addresses: readonly string[] };
+  }
+}
+
+/** The kubernetes service must name exactly the masters that stay; the APIs see to that, this waits. */
+export const planEndpoints: Planner = (world, change) => {
+  if (nobodyLeaves(change)) return [];
+  const wanted = Object.values(stayingAs(change, "master")).toSorted();
+  const stale = answeredCluster(world).endpoints.addresses.filter((address) =>
+    Object.values(leavingAs(change, "master")).includes(address),
+  );
+  if (stale.length === 0) return [];
+  return [
+    {
+      do: "await-endpoints",
+      host: stayingMasters(change)[0] ?? "",
+      addresses: wanted,
+      title: `wait (90 s at most) until the kubernetes service no longer has ${stale.join(", ")}`,
+    },
+  ];
+};
+
+/** How an API's address goes before the API does. */
+export const withdrawCommands = (address: string): string =>
+  sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;

@@ -1,0 +1,32 @@
+/**
+ * The addresses of the `kubernetes` service (vendor's 5.2.1.3, step 6). Changes nothing: waits, bounded, until they are
+ * those of the masters that stay.
+ */
+import { isReachable } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { stayingMasters } from "../../engine/model/change-hosts.ts";
+import { countedNoun } from "../../engine/pages/layout.ts";
+import { awaitEndpoints } from "./apply.ts";
+import { planEndpoints } from "./plan.ts";
+
+export const serviceEndpoints = {
+  type: "ServiceEndpoints",
+  name: "endpoints",
+  outputs: ["endpoints"],
+  list: "masters",
+  plan: planEndpoints,
+  brief: (_steps, _world, change) => ({
+    what: "endpoints",
+    on: `the kubernetes service names ${countedNoun(stayingMasters(change).length, "master")}`,
+  }),
+  removals: () => [{ from: "the cluster", plan: planEndpoints }],
+  actions: { "await-endpoints": { apply: awaitEndpoints, changes: "cluster" } },
+  renewsOutputs: "until a return",
+  facts: (world) => {
+    if (!isReachable(world.cluster) || world.cluster.unknown.length > 0) return {};
+    const { addresses, ports } = world.cluster.endpoints;
+    const at = (port: string) =>
+      ports[port] === undefined ? [] : addresses.toSorted().map((address) => `${address}:${ports[port] ?? 0}`);
+    return { endpoints: { https: at("https"), dns: at("dns") } };
+  },
+} satisfies ResourceKind;

@@ -1,0 +1,37 @@
+/**
+ * Which control plane manifests run where: on a leaving host the API goes off. Its manifest is moved to disabled/,
+ * never deleted; controller.yaml belongs to Controllers, etcd.yaml to EtcdMembership. delete forgets.
+ */
+import { stopStaticPod } from "../../actions/static-pods/apply.ts";
+import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/plan.ts";
+import { ifReachable } from "../../cluster/host/facts.ts";
+import type { ResourceKind } from "../../engine/lifecycle/resource-definition.ts";
+import { stayingAs } from "../../engine/model/change-hosts.ts";
+import { stepHostsInBrief } from "../../engine/pages/outline.ts";
+import { mapValues } from "../../formats/collections.ts";
+
+export const staticPods = {
+  type: "StaticPods",
+  name: "static-pods",
+  outputs: ["manifests"],
+  list: "masters",
+  plan: planStaticPods,
+  brief: (steps, _world, change) => ({
+    what: "switch off",
+    on: `${stepHostsInBrief(steps, change)}: its API`,
+  }),
+  removals: () => [{ from: "the host", plan: planStaticPods }],
+  actions: {
+    "disable-manifest": {
+      apply: stopStaticPod,
+      unproved: leaseNotHandedOver,
+      patience: 60,
+      changes: ({ manifest }) => (manifest === "apiserver.yaml" ? "host and cluster" : "host"),
+    },
+  },
+  facts: (world, change) => ({
+    manifests: mapValues(stayingAs(change, "master"), (_address, name) =>
+      (ifReachable(world.hosts[name])?.pods ?? []).filter((file) => file.endsWith(".yaml")),
+    ),
+  }),
+} satisfies ResourceKind;

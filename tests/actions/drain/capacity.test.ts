@@ -1,0 +1,219 @@
+/** Is there room for the pods that move? The templates themselves run against the lab's API. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { describe, it } from "node:test";
+import { rehearseRoom, workloadKey } from "../../../providers/actions/drain/capacity.ts";
+import { checkRoom } from "../../../providers/checks/capacity.ts";
+import { type RoomNode, type RoomPod, quantityOf, roomFacts } from "../../../providers/cluster/api/capacity-facts.ts";
+import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
+import type { Change } from "../../../providers/engine/model/world.ts";
+import { asNodes } from "../../../providers/formats/roles.ts";
+import { roomNode, roomPod, routerPod } from "../../support/nodes-world.ts";
+import { changeWithout, healthyWorld, master, probed } from "../../support/world.ts";
+
+const gibibyte = 2 ** 30;
+
+const noObjects = { volumes: [], services: [] };
+
+const nodesLeaving = (...names: string[]): Change =>
+  withLeavingNodes(
+    withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
+  );
+
+function whyPending(pods: readonly RoomPod[], staying: readonly RoomNode[]): string[] {
+  const { pending } = rehearseRoom(
+    { ...noObjects, nodes: [roomNode("node-1"), ...staying], pods },
+    nodesLeaving("node-1"),
+  );
+  return pending.map(({ why }) => why);
+}
+
+describe("the answer about room", () => {
+  it("has amounts as Kubernetes writes them", () => {
+    const amounts = {
+      "250m": 0.25,
+      "2": 2,
+      "1.5Gi": 1.5 * gibibyte,
+      "16Ki": 16_384,
+      "129M": 129e6,
+      "3k": 3000,
+      "12e6": 12e6,
+      "1E": 1e18,
+      "": 0,
+      lots: 0,
+    };
+    for (const [text, amount] of Object.entries(amounts)) assert.equal(quantityOf(text), amount, text);
+  });
+
+  it("has what a pod wants: the sum of its containers, or its largest init container", () => {
+    const row =
+      "row&namespace=demo&name=a&ending=&label=x%2Fy+&owner=Job+j&node=n&tolerate=+Exists++&ask=1+1Mi&ask=+1Mi&first=2+1Ki&port=80+&near=0+a+In+b+c&near=1+d+Exists&apart=0+host+app+In+a&is=Ready+True+";
+    const facts = roomFacts(probed({ pods: [`Warning: old\n${row}\nend\n`, 0] }));
+    const [pod] = "pods" in facts ? facts.pods : [];
+    assert.deepEqual(pod, {
+      ...roomPod("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
+      asks: { cpu: 2, memory: 2 * 2 ** 20 },
+      hostPorts: ["80/TCP"],
+      tolerations: [{ key: "", value: "", effect: "", anyValue: true }],
+      near: [[{ key: "a", operator: "In", values: ["b", "c"] }], [{ key: "d", operator: "Exists", values: [] }]],
+      apart: [{ by: "host", from: [{ key: "app", operator: "In", values: ["a"] }] }],
+    });
+  });
+
+  it("of 25,000 pods is parsed in a heap of 128 MiB", () => {
+    const row = (n: number): string =>
+      `row&namespace=production&name=app-${n}&ending=${["app", "deployment", "deploymentconfig", "template"].map((key) => `&label=${key}+application-${n}`).join("")}` +
+      `&owner=ReplicationController+app-${n}&mirror=&config=app&node=node-7&select=compute+true&tolerate=pressure+Exists++NoSchedule` +
+      `&image=registry%2Fapp%40sha256%3A${"ab".repeat(32)}&ask=100m+128Mi&apart=0+hostname+app+In+app-${n}` +
+      "&is=Initialized+True+&is=Ready+True+&is=ContainersReady+True+&is=PodScheduled+True+\n";
+    const input = probed({ pods: [`${Array.from({ length: 25_000 }, (_, n) => row(n)).join("")}end\n`, 0] });
+    const script = `import { text } from "node:stream/consumers";
+      import { roomFacts } from "${import.meta.resolve("../../../providers/cluster/api/capacity-facts.ts")}";
+      console.log(roomFacts(await text(process.stdin)).pods.length);`;
+    const words = ["--max-old-space-size=128", "--input-type=module", "-e", script];
+    assert.equal(spawnSync(process.execPath, words, { input, encoding: "utf8" }).stdout, "25000\n");
+  });
+
+  it("is none when it failed or was cut off", () => {
+    assert.deepEqual(roomFacts(probed({ pods: ["row&name=a\n", 0] })), { unknown: "pods: the answer was cut off" });
+    assert.deepEqual(roomFacts(probed({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
+      unknown: "objects: Forbidden",
+    });
+    assert.deepEqual(roomFacts(""), { unknown: "no answer" });
+  });
+});
+
+describe("a pod that would stay Pending", () => {
+  const taint = { key: "gpu", value: "yes", effect: "NoSchedule" };
+  const web = [{ key: "app", operator: "In", values: ["web"] }];
+  const cases: readonly (readonly [Partial<RoomPod>, Partial<RoomNode>, string | undefined])[] = [
+    [{}, {}, undefined],
+    [{}, { takesPods: false }, "no host that stays is Ready and schedulable"],
+    [{ selector: new Map([["disk", "ssd"]]) }, {}, "no host that stays has disk=ssd"],
+    [
+      { near: [[{ key: "host", operator: "In", values: ["node-1"] }]] },
+      {},
+      "no host that stays meets its node affinity",
+    ],
+    [{}, { taints: [taint] }, "its hosts have taints that it does not tolerate"],
+    [
+      { tolerations: [{ ...taint, value: "no", anyValue: false }] },
+      { taints: [taint] },
+      "its hosts have taints that it does not tolerate",
+    ],
+    [{ tolerations: [{ key: "gpu", value: "", effect: "", anyValue: true }] }, { taints: [taint] }, undefined],
+    [{}, { taints: [{ ...taint, effect: "PreferNoSchedule" }] }, undefined],
+    [{ hostPorts: ["53/TCP"] }, {}, "its host ports (53/TCP) are taken"],
+    [{ hostPorts: ["53/UDP"] }, {}, undefined],
+    [{ apart: [{ by: "host", from: web }] }, {}, "its anti-affinity leaves no host"],
+    [{}, { offers: { cpu: 4, memory: 8 * gibibyte, pods: 1 } }, "its hosts have all the pods that they may have"],
+    [{ asks: { cpu: 3.6, memory: 0 } }, {}, "none of its hosts has 3.6 CPU free"],
+    [{ asks: { cpu: 3.5, memory: 7 * gibibyte } }, {}, undefined],
+    [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "none of its hosts has 7.5 GiB free"],
+    [{ asks: { cpu: 9, memory: 0 }, owner: "DaemonSet" }, {}, undefined],
+  ];
+  it("is told with the rule that its last hosts fail", () => {
+    for (const [pod, node, why] of cases) {
+      const pods = [roomPod("web", "node-1", pod), roomPod("web", "node-2", { hostPorts: ["53/TCP"] })];
+      assert.deepEqual(whyPending(pods, [roomNode("node-2", node)]), why === undefined ? [] : [why]);
+    }
+  });
+
+  it("may be one that fits alone, and not behind the others", () => {
+    const pods = ["a", "b", "c"].map((name) => roomPod(name, "node-1", { asks: { cpu: 0, memory: 5 * gibibyte } }));
+    assert.deepEqual(whyPending(pods, [roomNode("node-2"), roomNode("node-3")]), ["none of its hosts has 5 GiB free"]);
+  });
+
+  it("is found among 20,000 pods, of which 4,000 move, in a moment", () => {
+    const nodes = Array.from({ length: 200 }, (_, n) => roomNode(`node-${n}`));
+    const asks = { cpu: 0.035, memory: 2 ** 20 };
+    const pods = nodes.flatMap(({ name }) => Array.from({ length: 100 }, (_, n) => roomPod(`app${n}`, name, { asks })));
+    const before = process.cpuUsage();
+    const { pending } = rehearseRoom(
+      { ...noObjects, nodes, pods },
+      nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)),
+    );
+    assert.equal(pending.length, 4000 - 160 * 14);
+    assert.ok(process.cpuUsage(before).user < 5e6);
+  });
+
+  it("is found without comparing every pod with every other, when one namespace is full of anti-affinity", () => {
+    let lookups = 0;
+    class CountedLabels extends Map<string, string> {
+      override get(key: string): string | undefined {
+        lookups += 1;
+        return super.get(key);
+      }
+    }
+    const nodes = Array.from({ length: 20 }, (_, n) => ({
+      ...roomNode(`node-${n}`),
+      labels: new Map([["host", `${n}`]]),
+    }));
+    const replica = (app: string, node: string): RoomPod => {
+      const labels = new CountedLabels(Object.entries({ tier: "web", app }));
+      const from = [...labels].map(([key, value]) => ({ key, operator: "In", values: [value] }));
+      return roomPod(app, node, {
+        selector: new Map(),
+        asks: { cpu: 0, memory: 0 },
+        labels,
+        apart: [{ by: "host", from }],
+      });
+    };
+    const pods = nodes.flatMap(({ name }, at) =>
+      Array.from({ length: 50 }, (_, n) => replica(n === 0 ? "everywhere" : `app-${n}-${at % 4}`, name)),
+    );
+    const facts = { ...noObjects, nodes, pods };
+    const rehearse = () => rehearseRoom(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
+    const room = rehearse();
+    assert.deepEqual(
+      room.pending.map(({ pod, why }) => `${pod.controller}: ${why}`),
+      Array(4).fill("everywhere: its anti-affinity leaves no host"),
+    );
+    assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
+    assert.equal(rehearse(), room, "Preflight and the plan share one result");
+    assert.equal(rehearseRoom(facts, nodesLeaving("node-0")).moving.length, 50);
+  });
+});
+
+describe("routers and the registry", () => {
+  const nodes = ["infra-0", "infra-1", "node-1"].map((name) => roomNode(name));
+  const counts = (pods: readonly RoomPod[], leaving = "infra-1", all = nodes): string[] =>
+    rehearseRoom({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
+      ({ workload, from, to }) => `${workloadKey(workload)} ${from} ${to}`,
+    );
+  const routers = [routerPod("infra-0"), routerPod("infra-1")];
+
+  it("are scaled to the hosts that are left, before the drain as after it", () => {
+    const drained = [routerPod("infra-0"), routerPod("infra-1", { ending: true }), routerPod("")];
+    for (const pods of [routers, drained]) assert.deepEqual(counts(pods), ["default/deploymentconfig/router 2 1"]);
+  });
+
+  it("are not scaled where a host is free, or the node never could have one", () => {
+    assert.deepEqual(counts(routers, "infra-1", [...nodes, roomNode("infra-2")]), []);
+    assert.deepEqual(counts([...routers, routerPod("")], "node-1"), []);
+  });
+
+  it("are the only ones that are scaled", () => {
+    const registry = { labels: new Map([["docker-registry", "default"]]), config: "docker-registry" };
+    const of = (more: Partial<RoomPod>): string[] => counts(routers.map((pod) => ({ ...pod, ...more })));
+    assert.deepEqual(of(registry), ["default/deploymentconfig/docker-registry 2 1"]);
+    assert.deepEqual(of({ namespace: "shop" }), []);
+    assert.deepEqual(of({ namespace: "shard", images: ["openshift3/ose-haproxy-router:v3.11"] }), [
+      "shard/deploymentconfig/router 2 1",
+    ]);
+  });
+
+  it("of a master are reported as Pending, and nothing is scaled", () => {
+    const pods = [routerPod("infra-0"), routerPod(master(3))];
+    const world = {
+      ...healthyWorld(4),
+      room: { ...noObjects, nodes: [roomNode("infra-0"), roomNode(master(3))], pods },
+    };
+    const { room } = checkRoom(world, changeWithout(4, [3]), undefined);
+    assert.deepEqual(room, [
+      "1 pod asks for 0.5 CPU, 1 GiB; 1 host has 3.5 CPU, 7 GiB free; memory asked for: 13 % → 25 %",
+      `would stay Pending: default/router-1-${master(3)}, since its host ports (80/TCP, 443/TCP) are taken`,
+    ]);
+  });
+});

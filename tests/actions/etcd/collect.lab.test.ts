@@ -1,0 +1,303 @@
+/**
+ * The survey on real etcds, each a cluster of its own: the same writes make the same data. etcdctl is led to them by a
+ * program of its name.
+ */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { surveyMembers, surveyThrough } from "../../../providers/actions/etcd/collect.ts";
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import {
+  type MemberAddress,
+  type MemberSurvey,
+  compactionsOf,
+  differingData,
+  isSettled,
+  isSurvey,
+  revisionOf,
+} from "../../../providers/cluster/etcd/member-survey.ts";
+import type { Session } from "../../../providers/engine/lifecycle/session.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { parseEndpointStatus } from "../../../providers/formats/etcd/etcdctl-output.ts";
+import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
+import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { type Etcd, hasEtcdPrograms, startEtcd } from "../../resources/etcd-snapshot/etcd.ts";
+import {
+  type Given,
+  changeWithout,
+  master,
+  masterAddress,
+  memberIdOf,
+  probed,
+  removalPlanOf,
+  withEtcd,
+} from "../../support/world.ts";
+
+const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install etcd-server etcd-client)";
+const folder = mkdtempSync(join(tmpdir(), "survey-"));
+const calls = join(folder, "calls");
+const etcds: Etcd[] = [];
+const asked: Record<string, MemberAddress> = {};
+
+/** Runs scripts here with our etcdctl first on the PATH. */
+const host = {
+  name: "master-0",
+  address: "10.0.0.10",
+  ask: ((script, options) =>
+    thisMachine.ask(`PATH=${folder}/bin:$PATH\n${script}`, options)) satisfies ScriptRunner["ask"],
+};
+const look = (members = asked): Promise<MemberSurvey> => surveyThrough(host, members, 0.05);
+const putKeys = (n: number, ...pairs: [string, string][]) => pairs.forEach((pair) => etcds[n]?.ctl(3, "put", ...pair));
+const everywhere = (...pairs: [string, string][]) => etcds.forEach((_, n) => putKeys(n, ...pairs));
+const looksWritten = () => Number(spawnSync("grep", ["-c", "endpoint status", calls], { encoding: "utf8" }).stdout);
+const groups = (survey: MemberSurvey) => differingData(survey).map(({ names }) => names);
+
+/** Leads `https://10.0.0.1<n>:2379` to the n-th etcd; `10.0.0.19` to nowhere. @param more shell before that */
+function lead(more = ""): void {
+  mkdirSync(join(folder, "bin"), { recursive: true });
+  const places = etcds.map(
+    (etcd, n) => `https://10.0.0.1${n}:2379) cd ${etcd.folder}; set -- "$@" --endpoints unix://c:0 ;;`,
+  );
+  writeFileSync(
+    join(folder, "bin/etcdctl"),
+    `#!/bin/sh
+all="$*"; url=; n=$#
+while [ $n -gt 0 ]; do w=$1; shift; n=$((n - 1))
+  case $w in --cert|--key|--cacert) shift; n=$((n - 1)) ;; --endpoints) url=$1; shift; n=$((n - 1)) ;; *) set -- "$@" "$w" ;; esac
+done
+printf '%s\\n' "$all" >>${calls}
+${more}
+case $url in ${places.join("\n")}
+  *) set -- "$@" --endpoints unix://nowhere:0 --dial-timeout 100ms ;; esac
+case "$*" in *nowhere*) exec /usr/bin/etcdctl "$@" --command-timeout 300ms ;; esac
+exec /usr/bin/etcdctl "$@"
+`,
+  );
+  chmodSync(join(folder, "bin/etcdctl"), 0o755);
+  writeFileSync(calls, "");
+}
+
+describe("a round to real etcds", { skip }, () => {
+  before(async () => {
+    for (let n = 0; n < 3; n += 1) {
+      const etcd = await startEtcd();
+      etcds.push(etcd);
+      const [status] = parseEndpointStatus(etcd.ctl(3, "endpoint", "status", "-w", "json"));
+      asked[`master-${n}`] = { id: status?.memberId ?? "", url: `https://10.0.0.1${n}:2379` };
+    }
+    everywhere(["a", "1"], ["b", "2"], ["a", "3"]);
+  });
+  after(async () => {
+    await Promise.all(etcds.map((etcd) => etcd.remove()));
+    rmSync(folder, { recursive: true });
+  });
+
+  it("the same data: one look, one revision, every hash", async () => {
+    lead();
+    const survey = await look();
+    assert.deepEqual([survey.through, survey.looks, survey.revision], ["master-0", 1, "4"]);
+    for (const { status, hash, seen } of Object.values(survey.members)) {
+      assert.equal(seen, "");
+      assert.equal(revisionOf(status), "4");
+      assert.ok(hash !== undefined && hash !== "none" && Number(hash.hash) > 0, JSON.stringify(hash));
+    }
+    assert.deepEqual([groups(survey), compactionsOf(survey.members), isSettled(survey)], [[], ["-1"], true]);
+    assert.equal(looksWritten(), 3);
+  });
+
+  it("a member that is written ahead of the others is compared at the revision all have", async () => {
+    lead();
+    putKeys(1, ["only", "there"]);
+    const survey = await look();
+    assert.deepEqual([survey.looks, survey.revision, groups(survey)], [1, "4", []]);
+    putKeys(0, ["only", "there"]);
+    putKeys(2, ["only", "there"]);
+  });
+
+  it("a dead one is told by itself, and spoils nothing", async () => {
+    lead();
+    const survey = await look({ ...asked, "master-9": { id: "abc", url: "https://10.0.0.19:2379" } });
+    const { "master-9": dead, ...others } = survey.members;
+    assert.deepEqual([dead?.status, dead?.hash], [undefined, undefined]);
+    assert.match(dead?.seen ?? "", /deadline exceeded|refused|no such file/);
+    assert.deepEqual(
+      Object.values(others).map(({ seen }) => seen),
+      ["", "", ""],
+    );
+    assert.deepEqual([survey.looks, groups(survey)], [1, []]);
+  });
+
+  it("another member than the one that is listed answers", async () => {
+    lead();
+    const survey = await look({ "master-0": { id: "1", url: "https://10.0.0.10:2379" } });
+    assert.deepEqual([survey.revision, survey.members["master-0"]?.status], ["", undefined]);
+    assert.match(survey.members["master-0"]?.seen ?? "", /^member [0-9a-f]+ answers there, and not 1$/);
+  });
+
+  it("a compaction that one has not made yet: another look, and they agree", async () => {
+    etcds[0]?.ctl(3, "compact", "3");
+    etcds[1]?.ctl(3, "compact", "3");
+    // the third compacts once it has been looked at, before the next look
+    lead(
+      `case "$url $*" in *12:2379*hashkv*) if [ -e ${folder}/looked ]; then (cd ${etcds[2]?.folder}; /usr/bin/etcdctl --endpoints unix://c:0 compact 3) >/dev/null 2>&1; fi; :>${folder}/looked ;; esac`,
+    );
+    const survey = await look();
+    assert.ok(survey.looks > 1, "settled at once");
+    assert.deepEqual([isSettled(survey), compactionsOf(survey.members), groups(survey)], [true, ["3"], []]);
+  });
+
+  it("a compaction that one never makes: three looks, nothing is compared with it", async () => {
+    etcds[0]?.ctl(3, "compact", "4");
+    lead();
+    const survey = await look();
+    assert.deepEqual([survey.looks, isSettled(survey), groups(survey)], [3, false, []]);
+    assert.deepEqual(compactionsOf(survey.members).toSorted(), ["3", "4"]);
+    etcds[1]?.ctl(3, "compact", "4");
+    etcds[2]?.ctl(3, "compact", "4");
+  });
+
+  it("etcdctl of 3.2: no hash, told as such, at one look", async () => {
+    // as 3.2.32 says it: its help, and the flag that it does not know
+    lead(
+      `case "$*" in *hashkv*) printf 'Error: unknown flag: --rev\\n\\nUsage:\\n  etcdctl endpoint [command]\\n' >&2; exit 1 ;; esac`,
+    );
+    const survey = await look();
+    assert.deepEqual(
+      [survey.looks, ...Object.values(survey.members).map(({ hash }) => hash)],
+      [1, "none", "none", "none"],
+    );
+    assert.deepEqual([groups(survey), isSettled(survey)], [[], true]);
+  });
+
+  it("an answer that is not understood is no answer", async () => {
+    lead(`case "$url $*" in *11:2379*status*) echo '[{"Endpoint":"x","Status":{}}]'; exit 0 ;; esac`);
+    const survey = await look();
+    assert.equal(survey.members["master-1"]?.status, undefined);
+    assert.match(survey.members["master-1"]?.seen ?? "", /not a 64-bit member id|cannot make out/);
+    assert.equal(survey.members["master-0"]?.seen, "");
+  });
+
+  it("different data, and only then three looks", async () => {
+    putKeys(0, ["c", "yes"]);
+    putKeys(1, ["c", "no"]);
+    putKeys(2, ["c", "yes"]);
+    lead();
+    const survey = await look();
+    assert.deepEqual(
+      [survey.looks, survey.revision, groups(survey)],
+      [3, "6", [["master-0", "master-2"], ["master-1"]]],
+    );
+    assert.equal(looksWritten(), 9);
+  });
+
+  it("two that are far behind: three looks, and the revision of each is told", async () => {
+    lead(
+      `case "$url $*" in *12:2379*status*) cd ${etcds[2]?.folder}; /usr/bin/etcdctl "$@" --endpoints unix://c:0 | sed 's/"revision":[0-9]*/"revision":5000/'; exit 0 ;; esac`,
+    );
+    const survey = await look();
+    assert.equal(survey.looks, 3);
+    assert.equal(revisionOf(survey.members["master-2"]?.status), "5000");
+    // hashed at a revision that the newest alone has: it is the two others that are behind
+    assert.equal(survey.revision, "5000");
+    assert.match(survey.members["master-0"]?.seen ?? "", /future revision/);
+  });
+});
+
+describe("the part of the world", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const say =
+    (hash: number, without?: string): ((script: string) => string) =>
+    (script) =>
+      probed(
+        Object.fromEntries(
+          [...script.matchAll(/^say (\w+):(\d) at https:\/\/([\d.]+):2379/gm)].flatMap(
+            ([, what, n, address]): [string, Given][] => {
+              if (`${what}:${n}` === without) return [];
+              const at = [0, 1, 2, 3].find((index) => masterAddress(index) === address) ?? 0;
+              const header = `"header":{"member_id":${BigInt(`0x${memberIdOf(at)}`)},"revision":7}`;
+              const json =
+                what === "status"
+                  ? `[{"Endpoint":"x","Status":{${header},"version":"3.4.23"}}]`
+                  : `[{"Endpoint":"x","HashKV":{${header},"hash":${hash}}}]`;
+              return [[`${what}:${n}`, [json, 0]]];
+            },
+          ),
+        ),
+      );
+  /** Hosts that answer so; what is asked is written down. */
+  const sessionOf = (answers: Record<string, (script: string) => string>) => {
+    const scripts: string[] = [];
+    const ask = (name: string) => (script: string) => {
+      scripts.push(name);
+      const answer = answers[name];
+      return answer === undefined
+        ? Promise.reject(new Error(`${name} does not answer`))
+        : Promise.resolve({ code: 0, stdout: answer(script), stderr: "", took: 1 });
+    };
+    const session = { driver: sshDriver, host: (name: string, address: string) => ({ name, address, ask: ask(name) }) };
+    return { session: session as unknown as Session, scripts };
+  };
+  const first = master(0);
+  const second = master(1);
+  const through = async (
+    answers: Record<string, (script: string) => string>,
+    state: World = world,
+    of: Change = change,
+  ) => {
+    const { session, scripts } = sessionOf(answers);
+    const { survey } = await surveyMembers(session, state, of);
+    return { survey, scripts };
+  };
+  const whole = say(5);
+  /** Without the part of the member that is asked second or later: `master-0` is. */
+  const partly = say(5, "status:1");
+
+  it("through the first master that stays and answers", async () => {
+    const { survey, scripts } = await through({ [first]: whole, [second]: whole });
+    assert.ok(isSurvey(survey));
+    assert.deepEqual([survey.through, survey.looks, Object.keys(survey.members).length], [first, 1, 4]);
+    assert.deepEqual(scripts, [first, first]);
+  });
+  it("not through one whose member is not healthy", async () => {
+    const { survey } = await through({ [first]: whole, [second]: whole }, withEtcd(world, { healthy: false }, first));
+    assert.equal(isSurvey(survey) && survey.through, second);
+  });
+  it("through a second one, where the first cannot be asked or does not reach all that stay", async () => {
+    for (const answers of [{ [second]: whole }, { [first]: partly, [second]: whole }]) {
+      const { survey } = await through(answers);
+      assert.equal(isSurvey(survey) && survey.through, second);
+    }
+  });
+  it("what the first could reach, where the second cannot be asked", async () => {
+    const { survey } = await through({ [first]: partly });
+    assert.ok(isSurvey(survey));
+    assert.deepEqual(
+      [survey.through, survey.members[first]?.status, survey.members[first]?.seen],
+      [first, undefined, "no answer"],
+    );
+  });
+  it("a leaving member that is dead asks for no second one", async () => {
+    const { scripts } = await through({
+      [first]: (script) => whole(script).replace(/^status:0 .*$/m, ""),
+      [second]: whole,
+    });
+    assert.deepEqual(scripts, [first, first]);
+  });
+  it("nobody can be asked: why", async () => {
+    const { survey } = await through({});
+    assert.deepEqual(survey, { unknown: `${second} does not answer` });
+  });
+  const idle: [what: string, state: World, of: Change][] = [
+    ["nobody leaves", world, changeWithout(4, [])],
+    ["the member is gone already", withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })), change],
+    ["nobody could say who is a member", withEtcd(world, { healthy: false }), change],
+  ];
+  for (const [what, state, of] of idle)
+    it(`${what}: nobody is asked`, async () => {
+      const { survey, scripts } = await through({ [first]: whole }, state, of);
+      assert.deepEqual([survey, scripts], [undefined, []]);
+    });
+});

@@ -1,0 +1,309 @@
+/** What speaks against a removal besides the arithmetic, and every reason not to remove a member now. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { etcdHealth, etcdRefusals } from "../../../providers/actions/etcd/health.ts";
+import type { MemberSurvey, SurveyedMember } from "../../../providers/cluster/etcd/member-survey.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import type { EndpointHash } from "../../../providers/formats/etcd/etcdctl-output.ts";
+import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
+import { inTexts, judgeInTexts as judge, provedRefusals } from "../../support/preflight.ts";
+import {
+  changeWithout,
+  master,
+  masterAddress,
+  mastersOf,
+  memberIdOf,
+  probedAt,
+  removalPlanOf,
+  unreachable,
+  withEtcd,
+  withMaster,
+} from "../../support/world.ts";
+
+const both = ["below-three-masters", "even-members"];
+const { world, change } = removalPlanOf(4, [3]);
+const ailing = (n: number) => withEtcd(world, { healthy: false, detail: "refused" }, master(n));
+
+interface Said {
+  readonly revision?: string;
+  readonly version?: string;
+  /** `none`: its etcd has none. */
+  readonly hash?: string | undefined;
+  readonly compacted?: string;
+  readonly dead?: string;
+}
+/** What the n-th member said. */
+function surveyedMember(
+  n: number,
+  { revision = "900", version = "3.2.32", hash = "77", compacted = "3", dead = "", ...more }: Said,
+): SurveyedMember {
+  const url = `https://${masterAddress(n)}:2379`;
+  if (dead !== "") return { id: memberIdOf(n), url, status: undefined, hash: undefined, seen: dead };
+  const base = { endpoint: url, memberId: memberIdOf(n), revision };
+  const hashed: EndpointHash = { ...base, hash, compactRevision: compacted };
+  const none = "hash" in more && more.hash === undefined;
+  return {
+    id: memberIdOf(n),
+    url,
+    status: { ...base, clusterId: "1", leaderId: memberIdOf(0), raftIndex: "1", version, dbSize: 1, errors: [] },
+    hash: hash === "none" ? "none" : none ? undefined : hashed,
+    seen: "",
+  };
+}
+const failedHash = (n: number, seen: string): SurveyedMember => ({ ...surveyedMember(n, {}), hash: undefined, seen });
+/** The healthy world with a round in which all say the same but these. */
+const withSurvey = (over: Record<number, SurveyedMember> = {}, state: World = world): World => {
+  const members = Object.fromEntries([0, 1, 2, 3].map((n) => [master(n), over[n] ?? surveyedMember(n, {})]));
+  const survey: MemberSurvey = { through: master(0), looks: 3, revision: "900", members };
+  return { ...state, survey };
+};
+const withCertificateEnd = (seconds: number, file: string, n: number, state: World = world): World =>
+  withMaster(state, master(n), ({ certificates }) => ({
+    certificates: certificates.map((certificate) =>
+      certificate.path === `/etc/etcd/${file}.crt` ? { ...certificate, ends: probedAt + seconds } : certificate,
+    ),
+  }));
+const day = 86_400;
+
+/** Each of a list matches its sentence, and there are no others. */
+function assertSentences(found: readonly string[] = [], sentences: readonly RegExp[]): void {
+  assert.equal(found.length, sentences.length, `\n${found.join("\n")}`);
+  for (const [n, sentence] of sentences.entries()) assert.match(found[n] ?? "", sentence);
+}
+
+const renew =
+  "renew etcd's certificates first \\(openshift-ansible's playbooks/openshift-etcd/redeploy-certificates\\.yml\\)$";
+const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
+  ["a healthy cluster that nobody counted", world, [], [], []],
+  ["a healthy cluster", withSurvey(), [], [], []],
+  [
+    "differing data",
+    withSurvey({ 1: surveyedMember(1, { hash: "78" }), 3: surveyedMember(3, { hash: "78" }) }),
+    [
+      /^the etcd members hold different data at revision 900 \(hashes on 3 looks: master-0\.example\.com and master-2\.example\.com 77, master-1\.example\.com and master-3\.example\.com 78\): one of them is corrupt; find out which/,
+    ],
+    [],
+    [],
+  ],
+  ["a dead leaving member", withSurvey({ 3: surveyedMember(3, { dead: "context deadline exceeded" }) }), [], [], []],
+  [
+    "a survivor that does not answer the others",
+    withSurvey({ 1: surveyedMember(1, { dead: "connection refused" }) }),
+    [],
+    [
+      /^the etcd member of master-1\.example\.com could not be asked at https:\/\/192\.168\.55\.12:2379 from master-0\.example\.com \(connection refused\): how far it is, .* is not known; make it answer there first$/,
+    ],
+    [],
+  ],
+  [
+    "no round at all",
+    { ...world, survey: { unknown: "master-0: connection lost\x1b[2J" } },
+    [],
+    [/^how far the etcd members are, .* could not be asked \(master-0: connection lost\\x1b\[2J\): run this again$/],
+    [],
+  ],
+  [
+    "an etcd without hashes",
+    withSurvey(Object.fromEntries([0, 1, 2, 3].map((n) => [n, surveyedMember(n, { hash: "none" })]))),
+    [],
+    [],
+    [/^this etcd has no hash of its data \(it came with 3\.3\): that all members hold the same is not proved$/],
+  ],
+  [
+    "one of them without",
+    withSurvey({ 2: surveyedMember(2, { hash: "none" }) }),
+    [],
+    [],
+    [/^the etcd of master-2\.example\.com has no hash of its data/],
+  ],
+  [
+    "a hash that failed",
+    withSurvey({ 2: failedHash(2, "context deadline exceeded") }),
+    [],
+    [],
+    [/^the hash of etcd's data could not be had of master-2\.example\.com: context deadline exceeded$/],
+  ],
+  [
+    "compacted differently",
+    withSurvey({ 2: surveyedMember(2, { compacted: "5", hash: "99" }) }),
+    [],
+    [],
+    [/^the etcd members were compacted at different revisions on 3 looks: their data was not compared$/],
+  ],
+  [
+    "patches that differ",
+    withSurvey({ 2: surveyedMember(2, { version: "3.2.33" }) }),
+    [],
+    [],
+    [
+      /^the etcd members run different versions: master-0\.example\.com 3\.2\.32, .*, master-2\.example\.com 3\.2\.33, /,
+    ],
+  ],
+  [
+    "a certificate that has ended",
+    withCertificateEnd(-1, "peer", 1),
+    [
+      new RegExp(
+        `^master-1\\.example\\.com: /etc/etcd/peer\\.crt expired on 2023-11-15T23:13Z by the clock of that host: ${renew}`,
+      ),
+    ],
+    [],
+    [],
+  ],
+  [
+    "certificates that end within a week",
+    withCertificateEnd(7 * day - 1, "ca", 0, withCertificateEnd(3600, "server", 2)),
+    [
+      new RegExp(
+        `^master-0\\.example\\.com: /etc/etcd/ca\\.crt expires on 2023-11-22T23:13Z, in 6 days, by .*: ${renew}`,
+      ),
+      /^master-2\.example\.com: \/etc\/etcd\/server\.crt expires on .*, in less than a day, by/,
+    ],
+    [],
+    [],
+  ],
+  [
+    "a certificate that the API reads when it starts",
+    withMaster(world, master(1), ({ certificates }) => ({
+      certificates: [...certificates, { path: "/etc/origin/master/master.server.crt", ends: probedAt - day }],
+    })),
+    [
+      /^master-1\.example\.com: \/etc\/origin\/master\/master\.server\.crt expired on .*: its API would not start again; renew/,
+    ],
+    [],
+    [],
+  ],
+  [
+    "certificates that end within a month",
+    withCertificateEnd(7 * day, "peer", 1, withCertificateEnd(30 * day - 1, "ca", 2)),
+    [],
+    [],
+    [
+      /^master-1\.example\.com: \/etc\/etcd\/peer\.crt expires on .*, in 7 days, by the clock of that host$/,
+      /^master-2\.example\.com: \/etc\/etcd\/ca\.crt expires on .*, in 29 days, by the clock of that host$/,
+    ],
+  ],
+  ["a month and more", withCertificateEnd(30 * day, "peer", 1), [], [], []],
+  ["certificates of a host that leaves", withCertificateEnd(-day, "peer", 3), [], [], []],
+  ["of a host that is gone", unreachable(withCertificateEnd(-day, "peer", 3), master(3)), [], [], []],
+  [
+    "a host without openssl",
+    withMaster(world, master(1), { openssl: false, certificates: [] }),
+    [],
+    [],
+    [/^master-1\.example\.com: openssl is not there to tell when etcd's certificates end$/],
+  ],
+  [
+    "certificates that are not there, or not understood",
+    withMaster(world, master(1), ({ certificates }) => ({
+      certificates: certificates
+        .slice(0, 2)
+        .map((certificate, n) => (n === 0 ? { ...certificate, ends: undefined } : certificate)),
+    })),
+    [],
+    [],
+    [/^master-1\.example\.com: when \/etc\/etcd\/peer\.crt, \/etc\/etcd\/ca\.crt ends could not be told$/],
+  ],
+  [
+    "a host whose clock is not known",
+    withMaster(withCertificateEnd(-day, "peer", 1), master(1), ({ identity }) => ({
+      identity: { ...identity, time: 0 },
+    })),
+    [],
+    [],
+    [/^master-1\.example\.com: its clock could not be asked, so whether etcd's certificates have ended is not known$/],
+  ],
+];
+describe("etcd's health", () => {
+  for (const [what, state, refusals, passing, notes] of cases)
+    it(what, () => {
+      const found = inTexts(etcdHealth(state, change, undefined));
+      assertSentences(found.refusals, refusals);
+      assertSentences(found.passing, passing);
+      assertSentences(found.notes, notes);
+      // every reason of it is one not to remove a member now, and Preflight tells each once
+      assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), [...refusals, ...passing]);
+      const judged = judge(state, change, mastersOf(4));
+      for (const message of [...(found.refusals ?? []), ...(found.passing ?? []), ...(found.notes ?? [])])
+        assert.equal(
+          [...judged.refusals, ...judged.passing, ...judged.notes].filter((each) => each === message).length,
+          1,
+        );
+    });
+
+  const sick = withSurvey(
+    { 1: surveyedMember(1, { hash: "78" }), 2: surveyedMember(2, { dead: "refused" }) },
+    withCertificateEnd(-day, "peer", 1),
+  );
+  const idle: [what: string, state: World, of: Change][] = [
+    ["nobody leaves", sick, changeWithout(4, [])],
+    [
+      "the member that leaves is gone already",
+      withEtcd(sick, ({ members }) => ({ members: members.slice(0, 3) })),
+      change,
+    ],
+  ];
+  for (const [what, state, of] of idle)
+    it(`${what}: nothing is refused, and the certificate is told`, () => {
+      const found = inTexts(etcdHealth(state, of, undefined));
+      assert.deepEqual([found.refusals ?? [], found.passing ?? []], [[], []]);
+      assertSentences(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
+      assert.deepEqual(etcdRefusals(state, of), []);
+    });
+});
+
+describe("every reason not to remove a member now", () => {
+  const reasons: [what: string, state: World, sentences: RegExp[]][] = [
+    ["a survivor that is sick", ailing(1), [/survivor master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/]],
+    [
+      "nobody who can be asked",
+      withEtcd(world, { healthy: false }),
+      [/^no master that stays could say who the etcd members are$/],
+    ],
+    [
+      "an alarm",
+      withEtcd(world, { alarms: [{ memberId: memberIdOf(3), alarm: "NOSPACE" }] }),
+      [/master-3\.example\.com \(ed4f0efd277d7599\) has an alarm \(NOSPACE\)/],
+    ],
+    [
+      "a survivor far behind, and versions",
+      withSurvey({
+        1: surveyedMember(1, { revision: "100", version: "3.3.27" }),
+        2: surveyedMember(2, { revision: "1200" }),
+      }),
+      [
+        /survivor master-1\.example\.com .* is 1100 revisions behind the newest \(it has 100, another 1200\)/,
+        /different versions \(master-0/,
+      ],
+    ],
+    [
+      "a learner that stays",
+      withEtcd(world, ({ members }) => ({
+        members: members.map((member) => (member.id === memberIdOf(2) ? { ...member, learner: true } : member)),
+      })),
+      [/survivor master-2.* is a learner/, /`below-three-masters`/, /`even-members`/],
+    ],
+    [
+      "two members fit one host",
+      withEtcd(world, ({ members }) => ({
+        members: members.map((member) =>
+          member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
+        ),
+      })),
+      [/^refusing to choose: 2 etcd members fit master-1/],
+    ],
+  ];
+  for (const [what, state, sentences] of reasons)
+    it(what, () => assertSentences(refusalTexts(provedRefusals(etcdRefusals(state, change))), sentences));
+  it("a plan that is out of order by now", () => {
+    const { world: five, change: two } = removalPlanOf(6, [4, 5], both);
+    const state = withEtcd(five, { healthy: false }, master(5));
+    const three = changeWithout(6, [3, 4, 5], both);
+    assert.deepEqual(etcdRefusals(state, two, [master(4), master(5)]), []);
+    assert.deepEqual(etcdRefusals(state, three, [master(5)]), []);
+    const weak = withEtcd(removalPlanOf(5, [3, 4]).world, { healthy: false }, master(4));
+    assertSentences(refusalTexts(provedRefusals(etcdRefusals(weak, changeWithout(5, [3, 4]), [master(3)]))), [
+      /^refusing to remove master-3\.example\.com from etcd before master-4\.example\.com: 3 of 4 members healthy would tolerate no failure/,
+    ]);
+  });
+});

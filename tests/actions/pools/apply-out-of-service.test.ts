@@ -1,0 +1,99 @@
+/** What goes on at the same time while a master is taken out for a restart, on haproxies that are played. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { Readable } from "node:stream";
+import { it } from "node:test";
+import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { identityOf } from "../../../providers/engine/model/identity.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { deferred } from "../../../providers/remote/ssh/deferred.ts";
+import { balancerParts, haproxyText, master, probed, removalPlanOf } from "../../support/world.ts";
+
+/** The first needs a reload, the second takes orders on its socket. */
+const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
+const { change } = removalPlanOf(4, [3]);
+const configPath = "/etc/haproxy/haproxy.cfg";
+const sessionsOfMaster = "draining 192.168.55.8:8443";
+
+class PlayedHaproxies {
+  readonly files = new Map([lb0, lb1].map((name) => [name, haproxyText(4, name === lb1)]));
+  readonly told: { name: string; what: string; script: string }[] = [];
+  /** Runs before a command is answered; it gives the exit status. */
+  answers: (name: string, what: string) => Promise<number> = () => Promise.resolve(0);
+
+  takeOut(meanwhile?: () => Promise<void>): Promise<void> {
+    const session = { run: "run", permit: () => Promise.resolve(), host: (name: string) => this.#host(name) };
+    const context = { session, change, learnt: nothingLearnt, say: () => undefined } as unknown as StepContext;
+    return takeOutOfPools(context, [lb0, lb1], identityOf(master(0), change), meanwhile);
+  }
+  #host(name: string): object {
+    const run = async (script: string, { what, stdin }: CommandOptions): Promise<object> => {
+      const text = this.files.get(name) ?? "";
+      const answer = { code: 0, stdout: "", stderr: "", took: 1 };
+      if (what.startsWith("looking at"))
+        return { ...answer, stdout: probed({ ...balancerParts(name, 4), "config:1": text }) };
+      if (what.startsWith("looking for")) return { ...answer, stdout: configPath };
+      const hash = createHash("sha256").update(text).digest("hex");
+      if (what.startsWith("reading")) return { ...answer, bytes: Buffer.from(`${configPath}\0${hash}\0${text}`) };
+      this.told.push({ name, what, script });
+      if (what.startsWith("replacing")) this.files.set(name, String(stdin));
+      return { ...answer, code: await this.answers(name, what) };
+    };
+    const stream = async (script: string, options: CommandOptions): Promise<object> => ({
+      done: Promise.resolve(await run(script, options)),
+      stdout: Readable.from([Buffer.from("sessions 0 0\n")]),
+    });
+    return { name, address: "192.168.55.5", ask: run, run, stream };
+  }
+  /** Is the master back in both, as it was? */
+  assertPutBack(): void {
+    assert.equal(this.files.get(lb0), haproxyText(4, false));
+    const [last0, last1] = [lb0, lb1].map((balancer) => this.told.findLast(({ name }) => name === balancer));
+    assert.deepEqual([last0?.what, last1?.what], ["loading and proving haproxy", "proving haproxy"]);
+    assert.match(last1?.script ?? "", /(?:enable|set) server atomic-openshift-api\/master0/);
+  }
+}
+
+it("the sessions in both, the proof of the others and what is done meanwhile go on at the same time", async () => {
+  const haproxies = new PlayedHaproxies();
+  const together = new Set([
+    "meanwhile",
+    `${lb0} ${sessionsOfMaster}`,
+    `${lb1} ${sessionsOfMaster}`,
+    `${lb0} proving haproxy`,
+  ]);
+  const { promise: allHaveBegun, resolve } = deferred<number>();
+  const waits = (what: string): Promise<number> => {
+    if (!together.delete(what)) return Promise.resolve(0);
+    if (together.size === 0) resolve(0);
+    return allHaveBegun;
+  };
+  haproxies.answers = (name, what) => waits(`${name} ${what}`);
+  await haproxies.takeOut(async () => {
+    await waits("meanwhile");
+  });
+  assert.equal(together.size, 0);
+  assert.deepEqual(
+    haproxies.told.filter(({ name }) => name === lb0).map(({ what }) => what.replace(/^replacing.*/, "replacing")),
+    ["replacing", "loading and proving haproxy", sessionsOfMaster, "proving haproxy"],
+  );
+  assert.notEqual(haproxies.files.get(lb0), haproxyText(4, false));
+});
+
+it("when what is done meanwhile fails, the master is put back into both", async () => {
+  const haproxies = new PlayedHaproxies();
+  await assert.rejects(
+    haproxies.takeOut(() => Promise.reject(new Error("nobody leads"))),
+    { message: "nobody leads" },
+  );
+  haproxies.assertPutBack();
+});
+
+it("so it is when the others are not proved UP after the reload", async () => {
+  const haproxies = new PlayedHaproxies();
+  haproxies.answers = (name, what) => Promise.resolve(name === lb0 && what === "proving haproxy" ? 89 : 0);
+  await assert.rejects(haproxies.takeOut(), /lb-0\.example\.com: the edit was taken back, and the old configuration/);
+  haproxies.assertPutBack();
+});

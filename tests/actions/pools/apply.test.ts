@@ -1,0 +1,185 @@
+/**
+ * What is done at a load balancer, on a host that only writes down what it is told: the order of things and what is not
+ * done at all. The host is a fake, because a pool that loses its servers between the plan and the step is a matter of
+ * seconds; the lab's tests have the real haproxy.
+ */
+import assert from "node:assert/strict";
+import { Readable } from "node:stream";
+import { afterEach, describe, it, mock } from "node:test";
+import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
+import { editPools } from "../../../providers/actions/pools/apply.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { identityOf } from "../../../providers/engine/model/identity.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { World } from "../../../providers/engine/model/world.ts";
+import { RemoteError, unknownOutcomes } from "../../../providers/remote/host/errors.ts";
+import { planBalancer } from "../../../providers/resources/load-balancer-pool/plan.ts";
+import { balancerParts, master, probed, removalPlanOf, withBalancer } from "../../support/world.ts";
+
+const lb1 = "lb-1.example.com";
+const { world, change } = removalPlanOf(4, [3]);
+
+/** Answers every look with the statistics in `stats`, and everything else with success. */
+class WritingBalancer {
+  readonly done: string[] = [];
+  stats = balancerParts(lb1, 4)["stats"];
+  readonly name = lb1;
+  readonly address = "192.168.55.6";
+  ask(script: string, options: { what: string }) {
+    return this.run(script, options);
+  }
+  run(_script: string, { what }: { what: string }) {
+    this.done.push(what);
+    const stdout = what.startsWith("looking")
+      ? probed({ ...balancerParts(lb1, 4), ...(this.stats && { stats: this.stats }) })
+      : "";
+    return Promise.resolve({ code: 0, stdout, stderr: "", took: 1 });
+  }
+  /** Whether a drain comes to its end, and what happens meanwhile. */
+  drains = false;
+  meanwhile: () => void = () => undefined;
+  stream(_script: string, { what }: { what: string }) {
+    this.done.push(what);
+    if (this.lost > 0)
+      throw new RemoteError({ host: `lb-${this.lost--}`, what, outcome: "unknown", seen: "the connection was lost" });
+    if (!this.drains) throw new Error("nothing was to be drained");
+    this.meanwhile();
+    return Promise.resolve({
+      stdout: Readable.from([Buffer.from("sessions 0 0\n")]),
+      done: Promise.resolve({ code: 0, stderr: "" }),
+    });
+  }
+  /** Connections that are lost before a drain has answered. */
+  lost = 0;
+  dead = false;
+  permit(): Promise<void> {
+    return this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve();
+  }
+  get context(): StepContext {
+    const session = { run: "run", host: () => this, permit: () => this.permit() };
+    return {
+      session: session as unknown as StepContext["session"],
+      change,
+      learnt: nothingLearnt,
+      say: () => undefined,
+    };
+  }
+}
+
+/** Every master but those named is DOWN. */
+const mastersDown = (state: World, ...up: readonly string[]): World =>
+  withBalancer(state, lb1, ({ stats }) => ({
+    stats: (stats ?? []).map((row) => (up.includes(row.server) ? row : { ...row, status: "DOWN" })),
+  }));
+const csv = (text: unknown, ...up: readonly string[]): [string, number] => [
+  (text as [string, number])[0]
+    .split("\n")
+    .map((line) =>
+      up.some((server) => line.includes(`,${server},`)) || !line.includes(",master")
+        ? line
+        : line.replace(",UP,", ",DOWN,"),
+    )
+    .join("\n"),
+  0,
+];
+
+const planned = (state: World): Step<"balance"> => {
+  const [step] = planBalancer(lb1)(state, change);
+  return step?.do === "balance" ? step : assert.fail("nothing is planned");
+};
+
+/** Runs work that waits, with a clock of its own. */
+async function endOfWork(work: () => Promise<unknown>): Promise<unknown> {
+  mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
+  let ended = false;
+  const done = work().then(
+    () => (ended = true),
+    (error: unknown) => {
+      ended = true;
+      return error;
+    },
+  );
+  while (!ended) {
+    await new Promise((resolve) => setImmediate(resolve));
+    mock.timers.tick(500);
+  }
+  return done;
+}
+afterEach(() => mock.timers.reset());
+
+describe("a pool is never left without a server", () => {
+  it("the last one that is UP is neither drained nor dropped, though the plan said so when the others were UP", async () => {
+    const host = new WritingBalancer();
+    host.stats = csv(host.stats, "master3");
+    const step = planned(world);
+    const error = await endOfWork(() => editPools(host.context, step));
+    assert.match(
+      String(error),
+      /another server of each pool is UP: not so after 3\d s; last seen: master3 is the only one of backend/,
+    );
+    assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
+  });
+  it("others that were DOWN for the plan and are UP now are not waited for", async () => {
+    const host = new WritingBalancer();
+    host.drains = true;
+    mock.timers.enable({ apis: ["setTimeout"] });
+    await editPools(host.context, planned(mastersDown(world, "master3")));
+    assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+  });
+  it("a pool that is given up does not wait for another server", async () => {
+    const host = new WritingBalancer();
+    host.stats = csv(host.stats, "master3");
+    const step = planned(world);
+    await endOfWork(() => editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }));
+    assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+  });
+  it("one that is DOWN itself takes nothing with it", async () => {
+    const host = new WritingBalancer();
+    host.stats = csv(host.stats);
+    const step = planned(mastersDown(world));
+    const error = await endOfWork(() => editPools(host.context, step));
+    assert.match(String(error), /nothing was to be drained/);
+    // and what a failed drain may have drained is put back
+    assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443", "putting drained servers back"]);
+  });
+  it("nor does a master go out for a restart while it is the last one that is UP", async () => {
+    const host = new WritingBalancer();
+    host.stats = csv(host.stats, "master0");
+    const error = await endOfWork(() => takeOutOfPools(host.context, [lb1], identityOf(master(0), change)));
+    assert.match(String(error), /last seen: master0 is the only one of backend/);
+    assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
+  });
+});
+
+describe("a master goes out for a restart", () => {
+  it("and every load balancer whose answer is lost meanwhile is named, so that it can be read back", async () => {
+    const host = new WritingBalancer();
+    host.lost = 2;
+    const error = await endOfWork(() => takeOutOfPools(host.context, [lb1, lb1], identityOf(master(0), change)));
+    assert.deepEqual(
+      unknownOutcomes(error).map((error) => error.host),
+      ["lb-2", "lb-1"],
+    );
+    assert.match(String(error), / on lb-2 failed: .*\n.* on lb-1 failed: /);
+  });
+});
+
+describe("pulumi dies while a server is drained", () => {
+  it("nothing is written afterwards", async () => {
+    const host = new WritingBalancer();
+    host.drains = true;
+    host.meanwhile = () => (host.dead = true);
+    await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
+    assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+  });
+  it("alive, it goes on with the file", async () => {
+    const host = new WritingBalancer();
+    host.drains = true;
+    await editPools(host.context, planned(world));
+    assert.deepEqual(
+      [host.done[1], host.done.at(-1), host.done.filter((what) => what.startsWith("replacing")).length],
+      ["draining 192.168.55.21:8443", "loading and proving haproxy", 1],
+    );
+  });
+});

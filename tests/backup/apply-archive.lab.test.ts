@@ -1,0 +1,548 @@
+/**
+ * Archives through a throw-away sshd on this machine: odd trees, full disks, broken links, hostile hosts, retention,
+ * encryption. What a master really holds is in tests/lab/backups.ts, on the lab.
+ */
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { createHash, randomBytes } from "node:crypto";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
+import { type ArchiveOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
+import { readEncryption } from "../../providers/backup/store/encrypt.ts";
+import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
+import { plainTar } from "../../providers/backup/store/open-archive.ts";
+import { readEntries } from "../../providers/backup/store/tar-entries.ts";
+import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { RemoteError } from "../../providers/remote/host/errors.ts";
+import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { archiveKey, savedFiles } from "../../providers/resources/retirement-report/apply-destroy-credentials.ts";
+import { type Sshd, startSshd } from "../remote/sshd.ts";
+import { waitUntil } from "../remote/until.ts";
+
+const name = "master-1.example.com";
+const root = mkdtempSync(join(tmpdir(), "archive-"));
+const [there, here] = [join(root, "there"), join(root, "here")];
+/** Odd names, kinds, modes and owners; and a file that is nearly all hole. */
+const [tree, hole] = [join(root, "tree"), join(root, "hole")];
+let sshd: Sshd;
+let connections: Connections;
+let host: RemoteHost;
+before(async () => {
+  sshd = await startSshd();
+  connections = new Connections(sshd.settings());
+  host = connections.host({ name, address: "127.0.0.1" });
+  mkdirSync(tree);
+  mkdirSync(hole);
+  execFileSync(
+    "sh",
+    ["-c", "truncate -s 128M sparse && printf x | dd of=sparse bs=1 seek=50000000 conv=notrunc 2>&1"],
+    {
+      cwd: hole,
+    },
+  );
+  execFileSync("sh", [
+    "-c",
+    `cd "$1" && mkdir real 'sp ace' && echo a >'a b
+c' && echo b >"$(printf '\\377x')" && echo é >größe && ln -s loop loop && ln -s ../nowhere/else dangling
+    echo s >real/s && ln real/s hard && chown 1234:4321 real/s && chmod 4750 real/s && mkdir -m 1711 sticky && ln -s real link
+    head -c 20000 /dev/urandom >noise
+    mkdir -p "${"d".repeat(120)}/${"e".repeat(120)}" && echo deep >"${"d".repeat(120)}/${"e".repeat(120)}/f"
+    mkdir -p etc/etcd/ca && printf '0A\\n' >etc/etcd/ca/serial
+    python3 -c 'import os, socket
+os.setxattr("real/s", "user.note", b"kept"); socket.socket(socket.AF_UNIX).bind("socket")' && mkfifo pipe`,
+    "tree",
+    tree,
+  ]);
+});
+after(async () => {
+  await connections.close();
+  await sshd.stop();
+  rmSync(root, { recursive: true, force: true });
+});
+
+const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } = {}): ArchiveOptions => ({
+  directory: there,
+  archive: here,
+  run,
+  date: "20261124",
+  say: (text) => over.said?.push(text),
+  kind: "master",
+  content: { paths: [tree], noted: [join(tree, "missing")], packages: false },
+  ...over,
+});
+const namesIn = (folder: string, run: string): string[] =>
+  existsSync(folder) ? readdirSync(folder).filter((name) => name.includes(run)) : [];
+/** Names of a run, on the host and here. */
+const leftOf = (run: string) => [...namesIn(join(there, name), run), ...namesIn(join(here, name), run)];
+const manifest = (archive: string) =>
+  JSON.parse(readFileSync(manifestPath(archive), "utf8")) as Record<string, unknown> & { entries: ArchiveEntry[] };
+
+/** The host with its scripts or its streams changed on the way. */
+const meddled = (options: { run?: (s: string) => string; stream?: (s: string) => string }): RemoteHost => ({
+  name,
+  address: host.address,
+  run: (s, r) => host.run((options.run ?? String)(s), r),
+  ask: (s, r) => host.ask((options.run ?? String)(s), r),
+  stream: (s, r) => host.stream((options.stream ?? String)(s), r),
+  hold: (s, r) => host.hold(s, r),
+});
+
+/**
+ * Every name below a folder with kind, mode, owner, link, hash and extended attributes, as this machine's python sees
+ * them.
+ */
+const walk = (folder: string): string =>
+  execFileSync(
+    "python3",
+    [
+      "-c",
+      `import os, stat, hashlib, sys
+top = os.fsencode(sys.argv[1]); rows = []
+for base, folders, files in os.walk(top):
+    for one in folders + files:
+        path = os.path.join(base, one); seen = os.lstat(path)
+        if stat.S_ISSOCK(seen.st_mode): continue
+        row = [os.path.relpath(path, top), oct(seen.st_mode), seen.st_uid, seen.st_gid, seen.st_nlink > 1 and not stat.S_ISDIR(seen.st_mode)]
+        if stat.S_ISLNK(seen.st_mode): row.append(os.readlink(path))
+        elif stat.S_ISREG(seen.st_mode):
+            hash = hashlib.sha256()
+            with open(path, "rb") as file:
+                while chunk := file.read(1 << 20): hash.update(chunk)
+            row += [seen.st_size, hash.hexdigest(), [(key, os.getxattr(path, key)) for key in os.listxattr(path)]]
+        rows.append(repr(row))
+print("\\n".join(sorted(rows)))`,
+      folder,
+    ],
+    { encoding: "latin1" },
+  );
+
+describe("an archive", () => {
+  test("equals the tree: odd names, owners, modes, links, holes, attributes; sockets are told, not fatal", async () => {
+    const lines: string[] = [];
+    const content = { paths: [tree, hole], noted: [join(tree, "missing")], packages: false };
+    const record = await takeArchive(host, order("odd", { said: lines, content }));
+    assert.ok(record.bytes < 200_000, "a hole takes no room, not even that of packed zeros");
+    const out = join(root, "out");
+    mkdirSync(out);
+    execFileSync("tar", ["-xpzf", record.archive, "-C", out, "--numeric-owner", "--xattrs", "--xattrs-include=*"]);
+    for (const path of [tree, hole]) assert.equal(walk(join(out, path)), walk(path));
+    rmSync(out, { recursive: true });
+    assert.match(lines.join("\n"), /socket: socket ignored/);
+    assert.deepEqual(manifest(record.archive)["absent"], [join(tree, "missing")]);
+  });
+
+  test("is private, verified on both sides, and its manifest lists every entry with size, mode and hash", async () => {
+    const content = { paths: [tree, hole], noted: [], packages: true };
+    const record = await takeArchive(host, order("listed", { content }));
+    const modes = [record.archive, manifestPath(record.archive), record.path].map(
+      (path) => statSync(path).mode & 0o777,
+    );
+    assert.deepEqual(modes, [0o600, 0o600, 0o600]);
+    assert.deepEqual(
+      [dirname(record.archive), dirname(record.path)].map((path) => statSync(path).mode & 0o777),
+      [0o700, 0o700],
+    );
+    assert.deepEqual(readFileSync(record.path), readFileSync(record.archive));
+    assert.equal(await archiveState(record), "there");
+    const fields = manifest(record.archive);
+    assert.equal(fields["sha256"], record.sha256);
+    assert.equal(fields["machineId"], readFileSync("/etc/machine-id", "utf8").trim());
+    assert.equal((fields["restore"] as string[]).length, 5);
+    assert.equal(fields["files"], record.files);
+    const inTree = (path: string) => fields.entries.find((entry) => entry.path === `${tree.slice(1)}/${path}`);
+    const sparse = fields.entries.find((entry) => entry.path === join(hole, "sparse").slice(1));
+    assert.equal(sparse?.size, 2 ** 27);
+    assert.equal(sparse.sha256, execFileSync("sha256sum", [join(hole, "sparse")], { encoding: "utf8" }).slice(0, 64));
+    assert.deepEqual([inTree("real/s")?.mode, inTree("real/s")?.uid, inTree("hard")?.type], ["4750", 1234, "link"]);
+    assert.equal(inTree("dangling")?.target, "../nowhere/else");
+    assert.ok((fields["tools"] as string[]).some((tool) => tool.startsWith("tar: tar (GNU tar)")));
+    assert.ok(Number(fields["packages"]) > 50);
+    // serials of certificate authorities are told only where they belong
+    assert.deepEqual(fields["serials"], {});
+  });
+
+  test("keeps what the file system calls a link to another folder, with what is behind it", async () => {
+    const options = order("behind", { content: { paths: [join(tree, "link")], noted: [], packages: false } });
+    const entries = manifest((await takeArchive(host, options)).archive).entries.map((entry) => entry.path);
+    assert.ok(entries.includes(`${tree.slice(1)}/link`) && entries.includes(`${tree.slice(1)}/real/s`));
+  });
+
+  test("has what lies within another of its paths once", async () => {
+    const within = join(tree, "real");
+    const paths = [within, tree, join(within, "s"), tree, hole];
+    const record = await takeArchive(host, order("within", { content: { paths, noted: [], packages: false } }));
+    const names = manifest(record.archive).entries.map(({ path }) => path);
+    assert.deepEqual(names.length, new Set(names).size);
+    assert.ok([join(within, "s"), join(hole, "sparse")].every((path) => names.includes(path.slice(1))));
+  });
+
+  test("a large one is compressed only where that halves it", async () => {
+    const [text, noise] = ["text", "noise"].map((part) => join(root, part)) as [string, string];
+    [text, noise].forEach((folder) => mkdirSync(folder));
+    writeFileSync(join(text, "file"), "all work and no play\n".repeat(3_500_000));
+    writeFileSync(join(noise, "file"), randomBytes(70_000_000));
+    const take = (run: string, path: string) =>
+      takeArchive(host, order(run, { content: { paths: [path], noted: [], packages: false } }));
+    const [dense, plain] = [await take("text", text), await take("noise", noise)];
+    [text, noise].forEach((folder) => rmSync(folder, { recursive: true }));
+    assert.ok(dense.archive.endsWith(".tar.gz") && dense.bytes < 10_000_000);
+    assert.ok(plain.archive.endsWith(".tar") && plain.bytes > 70_000_000);
+    assert.equal(manifest(plain.archive).entries.length, 3);
+    [dense, plain].forEach((record) => [record.archive, record.path].forEach((path) => rmSync(path)));
+  });
+
+  test("a file that grows and one that goes while it is read are told and not fatal", async () => {
+    const moving = join(root, "moving");
+    mkdirSync(moving);
+    writeFileSync(join(moving, "log"), randomBytes(3_000_000));
+    for (let n = 0; n < 300; n += 1) writeFileSync(join(moving, `file-${n}`), randomBytes(20_000));
+    const writer = spawn("sh", [
+      "-c",
+      // without a process for each byte: it must be quicker than tar
+      `cd ${moving}; while :; do for n in 1 2 3 4 5 6 7 8 9; do printf x >>log; done; set -- file-*; rm -f "$1"; done`,
+    ]);
+    const lines: string[] = [];
+    try {
+      const record = await takeArchive(
+        host,
+        order("moving", { said: lines, content: { paths: [moving], noted: [], packages: false } }),
+      );
+      assert.equal(await archiveState(record), "there");
+    } finally {
+      writer.kill("SIGKILL");
+    }
+    assert.match(lines.join("\n"), /file changed as we read it|removed before we read it/);
+  });
+});
+
+/** The stream stands still after two megabytes. */
+const halting = (script: string) => script.replace("| copy", "| { head -c 2000000; sleep 120; cat; } | copy");
+/** Resolves when bytes of a run lie on both sides. */
+const underWay = (run: string) =>
+  waitUntil(() =>
+    [join(there, name), join(here, name)].every((folder) =>
+      namesIn(folder, run).some((name) => name.endsWith(".part") && statSync(join(folder, name)).size > 0),
+    ),
+  );
+
+describe("what cannot be trusted gets no final name", () => {
+  const failures: [string, Parameters<typeof meddled>[0], RegExp][] = [
+    [
+      "truncated",
+      { stream: (s) => s.replace("| copy", "| copy | head -c 5000") },
+      /no whole archive|is not what was copied|has not the \d+ bytes/,
+    ],
+    [
+      "empty",
+      { stream: (s) => s.replace("| copy", "| copy | head -c 0") },
+      /no whole archive|has not the 0 bytes|entries here/,
+    ],
+    [
+      "endless",
+      { stream: (s) => s.replace("| copy", "| cat - /dev/zero | copy") },
+      /more than 1\.2 times the announced/,
+    ],
+    [
+      "altered",
+      {
+        stream: (s) =>
+          s.replace("| copy", "| copy | { head -c 4000; head -c 1 | tr '\\000-\\377' '\\001-\\377\\000'; cat; }"),
+      },
+      /no whole archive|is not what was copied/,
+    ],
+    ["torn", { stream: (s) => s.replace('code=$(cat "$work/code")', "exit 3") }, /exit 3/],
+    ["gave-up", { stream: (s) => s.replace("echo $? >", "echo 2 >") }, /tar gave up with exit 2/],
+    [
+      "miscounted",
+      { stream: (s) => s.replace("'\\nentries %s", "'\\nentries 9%s") },
+      /\d+ entries here, 9\d+ counted on the host/,
+    ],
+    ["mute", { stream: (s) => s.replace("printf '\\nentries", "printf '\\nnothing") }, /printed no entries/],
+    [
+      "disk-lies",
+      { run: (s) => s.replace("chmod 600 --", 'printf x >>"$part"; chmod 600 --') },
+      /lie there: it is not what was copied/,
+    ],
+    [
+      "no-room",
+      { run: (s) => s.replace('echo "$k"', "echo 1") },
+      /has 1 KiB free, twice the need of \d+ KiB is wanted/,
+    ],
+    ["wrong-host", { run: (s) => s.replaceAll(tree.slice(1), "no/such/tree") }, /none of the paths to save is there/],
+  ];
+  for (const [run, how, message] of failures)
+    test(`${run}: refused, and nothing of it is left on either side`, async () => {
+      await assert.rejects(takeArchive(meddled(how), order(run)), (error) => {
+        assert.ok(error instanceof RemoteError, String(error));
+        assert.match(error.message, message);
+        return true;
+      });
+      assert.deepEqual(leftOf(run), []);
+    });
+
+  test("what a host prints is shown without its control characters", async () => {
+    const shouting = meddled({
+      stream: (s) => s.replace("head -n 40", "printf 'note \\033[2Jgone\\n' >&2; head -n 40"),
+    });
+    const lines: string[] = [];
+    await takeArchive(shouting, order("shouting", { said: lines }));
+    assert.match(lines.join("\n"), /\\x1b\[2Jgone/);
+  });
+
+  test("the link breaks in the middle of the stream: no final name, and the next run completes and clears up", async () => {
+    const big = join(root, "big");
+    mkdirSync(big);
+    writeFileSync(join(big, "file"), randomBytes(6_000_000));
+    const slow = meddled({ stream: halting });
+    const oc = (run: string) => order(run, { content: { paths: [big], noted: [], packages: false } });
+    const taking = takeArchive(slow, oc("broken"));
+    await Promise.all([
+      assert.rejects(taking, /connection was lost/),
+      underWay("broken").then(() => sshd.cutConnections()),
+    ]);
+    assert.deepEqual(namesIn(join(here, name), "broken"), []);
+    const record = await takeArchive(host, oc("mended"));
+    assert.equal(await archiveState(record), "there");
+    assert.deepEqual(leftOf("broken"), []);
+    rmSync(big, { recursive: true });
+  });
+});
+
+describe("killed with -9 in the middle of the stream", () => {
+  test("no partial file under a final name; the next run completes and clears up", async () => {
+    const big = join(root, "killed");
+    mkdirSync(big);
+    writeFileSync(join(big, "file"), randomBytes(6_000_000));
+    const over = { content: { paths: [big], noted: [], packages: false } };
+    // a process of its own, as the provider is: killed when bytes are on their way
+    const script = `import { Connections } from ${JSON.stringify(join(import.meta.dirname, "../../providers/remote/ssh/connections.ts"))};
+      import { takeArchive } from ${JSON.stringify(join(import.meta.dirname, "../../providers/backup/apply-archive.ts"))};
+      const real = new Connections(${JSON.stringify(sshd.settings())}).host({ name: "${name}", address: "127.0.0.1" });
+      const slow = { name: real.name, address: real.address, run: (s, r) => real.run(s, r), ask: (s, r) => real.ask(s, r), hold: (s, r) => real.hold(s, r),
+        stream: (s, r) => real.stream((${String(halting)})(s), r) };
+      await takeArchive(slow, { ...${JSON.stringify(order("killed", over))}, say: () => {} });`;
+    const child = spawn(process.execPath, ["--input-type=module", "-e", script], {
+      stdio: ["ignore", "ignore", "inherit"],
+    });
+    const ended = new Promise((resolve) => child.once("close", resolve));
+    await underWay("killed");
+    child.kill("SIGKILL");
+    await ended;
+    const isPart = (part: string) => /\.(part|work)$/.test(part);
+    const left = leftOf("killed");
+    assert.ok(left.length >= 2, `killed too early or too late: ${left.join(", ")}`);
+    assert.deepEqual(
+      left.filter((name) => !isPart(name)),
+      [],
+    );
+    const record = await takeArchive(host, order("after-kill", over));
+    assert.equal(await archiveState(record), "there");
+    assert.deepEqual(leftOf("killed"), []);
+    rmSync(big, { recursive: true });
+  });
+});
+
+describe("unfinished files in the same folder", () => {
+  test("of this run stay, on the host and here; those of another run go", async () => {
+    const unfinished = (run: string): string[] => {
+      const stem = `etcd-snapshot-${name}-20261124-${run}`;
+      return [
+        ...[`${stem}.db.part`, `${stem}.work`].map((file) => join(there, name, file)),
+        ...[`${stem}.db.part`, `${stem}.db.age.part`, `${stem}.db.json.part`].map((file) => join(here, name, file)),
+      ];
+    };
+    const [own, others] = [unfinished("twin"), ["twin-2", "a-twin", "other"].flatMap(unfinished)];
+    for (const path of [...own, ...others]) {
+      mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      if (path.endsWith(".work")) mkdirSync(path);
+      else writeFileSync(path, "half");
+    }
+    assert.equal(await archiveState(await takeArchive(host, order("twin"))), "there");
+    assert.deepEqual([...own, ...others].filter(existsSync), own);
+    for (const path of own) rmSync(path, { recursive: true });
+  });
+
+  test("that an earlier try of the same archive left do not hinder it", async () => {
+    const stem = `${name}-20261124-again`;
+    mkdirSync(join(there, name, `${stem}.work`), { recursive: true, mode: 0o700 });
+    mkdirSync(join(here, name), { recursive: true, mode: 0o700 });
+    for (const folder of [there, here]) writeFileSync(join(folder, name, `${stem}.tar.gz.part`), "half");
+    assert.equal(await archiveState(await takeArchive(host, order("again"))), "there");
+    assert.deepEqual(
+      leftOf("again").filter((file) => /\.(part|work)$/.test(file)),
+      [],
+    );
+  });
+});
+
+describe("full disks", () => {
+  const skip = process.getuid?.() === 0 ? false : "a small file system needs root";
+  const small = (folder: string, mib: number) => {
+    mkdirSync(folder, { recursive: true });
+    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${mib}m,mode=700`, "none", folder]);
+  };
+  const unmount = (folder: string) => execFileSync("umount", ["-l", folder]);
+  const noise = join(root, "noise-there");
+  before(() => {
+    mkdirSync(noise);
+    writeFileSync(join(noise, "file"), randomBytes(6_000_000));
+  });
+  const oc = (run: string, over: Partial<ArchiveOptions>) =>
+    order(run, { content: { paths: [noise], noted: [], packages: false }, ...over });
+
+  test("of the host: asked first, and told with numbers", { skip }, async () => {
+    const directory = join(root, "small-there");
+    small(directory, 9);
+    try {
+      await assert.rejects(
+        takeArchive(host, oc("full-there", { directory })),
+        /KiB free, twice the need of \d+ KiB is wanted/,
+      );
+      // somebody else fills it meanwhile
+      const hurried = meddled({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
+      execFileSync("sh", ["-c", `head -c 7000000 /dev/zero >${directory}/other`]);
+      await assert.rejects(
+        takeArchive(hurried, oc("fills-there", { directory })),
+        /writing .*\.part failed; is its disk full\?/,
+      );
+      assert.deepEqual(readdirSync(join(directory, name)), []);
+      assert.deepEqual(namesIn(join(here, name), "-there"), []);
+    } finally {
+      unmount(directory);
+    }
+  });
+
+  test(
+    "of this machine: refused before a byte is copied, and cut off before the reserve is touched",
+    { skip },
+    async () => {
+      const archive = join(root, "small-here");
+      small(archive, 30);
+      try {
+        await assert.rejects(takeArchive(host, oc("full-here", { archive })), (error) => {
+          assert.ok(error instanceof Refusal, String(error));
+          assert.match(error.message, /free, twice its .* and a reserve of 67 MB wanted/);
+          return true;
+        });
+        unmount(archive);
+        small(archive, 150);
+        appendFileSync(join(noise, "file"), randomBytes(32_000_000));
+        // there is room at first; then somebody else takes it
+        const meanwhile = meddled({
+          stream: (s) => {
+            execFileSync("fallocate", ["-l", "70M", join(archive, "other")]);
+            return s;
+          },
+        });
+        await assert.rejects(
+          takeArchive(meanwhile, oc("fills-here", { archive })),
+          /this machine's disk is filling up: less than 67 MB are left/,
+        );
+        assert.deepEqual(readdirSync(join(archive, name)), []);
+        assert.deepEqual(leftOf("fills-here"), []);
+      } finally {
+        unmount(archive);
+        rmSync(noise, { recursive: true });
+      }
+    },
+  );
+});
+
+describe("the volumes of pods", () => {
+  const skip = process.getuid?.() === 0 ? false : "mounting needs root";
+
+  test("are neither counted nor saved; a configuration folder that is a mount point is saved", { skip }, async (t) => {
+    const data = join(root, "origin");
+    const [volume, config] = [join(data, "openshift.local.volumes/pods/a/volumes/nfs"), join(data, ".docker")];
+    for (const folder of [volume, config]) {
+      mkdirSync(folder, { recursive: true });
+      execFileSync("mount", ["-t", "tmpfs", "none", folder]);
+      t.after(() => execFileSync("umount", ["-l", folder]));
+    }
+    writeFileSync(join(volume, "layer"), randomBytes(3_000_000));
+    writeFileSync(join(volume, "../emptyDir"), "cache");
+    execFileSync("mkfifo", [join(volume, "pipe")]);
+    writeFileSync(join(config, "config.json"), "{}");
+    // /var/lib/origin is often a link to a larger disk
+    symlinkSync(data, join(root, "origin-link"));
+    const said: string[] = [];
+    const content = { paths: [join(root, "origin-link")], noted: [], packages: false };
+    const { archive } = await takeArchive(host, order("volumes", { content, said }));
+    assert.deepEqual(
+      manifest(archive).entries.map(({ path }) => path.replace(root.slice(1), "")),
+      ["absent.txt", "/origin-link", "/origin", "/origin/.docker", "/origin/.docker/config.json"],
+    );
+    assert.match(said.join("\n"), /: 4 entries, at most 0\.1 MB/);
+  });
+});
+
+describe("encrypted copies", () => {
+  const keys = async () => {
+    const identity = await generateX25519Identity();
+    const [secret, open] = [join(root, "backup.key"), join(root, "backup.pub")];
+    writeFileSync(secret, `# created: today\n${identity}\n`);
+    writeFileSync(open, `${await identityToRecipient(identity)}\n`);
+    return { secret, open };
+  };
+
+  test("the copy here is an age file that only the key opens; what it holds is what the host has", async () => {
+    const { secret, open } = await keys();
+    const record = await takeArchive(host, order("sealed", { encryption: await readEncryption(open) }));
+    assert.match(record.archive, /\.tar\.gz\.age$/);
+    assert.match(readFileSync(record.archive, "latin1"), /^age-encryption\.org\/v1\n/);
+    assert.equal(await archiveState(record), "there");
+    assert.deepEqual(namesIn(join(here, name), "sealed").length, 2, "the file and its manifest, nothing plain");
+    let entries = 0;
+    await readEntries(await plainTar(record.archive, { identityFile: secret }), { each: () => (entries += 1) });
+    assert.equal(entries, manifest(record.archive).entries.length);
+    const bytes = await plainTar(record.archive, { identityFile: secret }).then((stream) => stream.toArray());
+    assert.ok(bytes.length > 0);
+    await assert.rejects(plainTar(record.archive), /is encrypted: name the identity file/);
+    const other = await keys();
+    await assert.rejects(plainTar(record.archive, { identityFile: other.secret }), /cannot be decrypted/);
+    appendFileSync(record.archive, "x");
+    assert.equal(await archiveState(record), "altered");
+  });
+
+  test("whether it holds a file is known without the key, as long as it is whole", async () => {
+    const { open } = await keys();
+    const machine = readFileSync("/etc/machine-id", "utf8").trim();
+    const hashes = Object.entries({ hard: "s\n", "real/s": "s\n", größe: "s\n", noise: "never there" }).map(
+      ([path, text]) => archiveKey(join(tree, path), createHash("sha256").update(text).digest("hex")),
+    );
+    for (const encryption of [undefined, await readEncryption(open)]) {
+      const archive = join(root, `own-${encryption === undefined ? "plain" : "sealed"}`);
+      const record = await takeArchive(host, order(`own-${encryption === undefined ? 1 : 2}`, { archive, encryption }));
+      const saved = () => savedFiles(dirname(record.archive), { name, machine }, new Set(hashes));
+      assert.deepEqual([...((await saved()) ?? [])].toSorted(), hashes.slice(0, 2).toSorted());
+      appendFileSync(record.archive, "x");
+      assert.equal(await saved(), undefined);
+    }
+  });
+
+  test("a key file that is none, a secret one, several, or not there: a sentence", async () => {
+    const { secret, open } = await keys();
+    await assert.rejects(readEncryption(join(root, "nowhere")), /backup\.encrypt: .*nowhere cannot be read/);
+    await assert.rejects(readEncryption(secret), /holds a secret key; name a file with the public one alone/);
+    writeFileSync(open, "ssh-ed25519 AAAA\n");
+    await assert.rejects(readEncryption(open), /must hold one age public key/);
+    writeFileSync(open, `age1qqqqqqqqqqqqqqqqqqqq\n`);
+    await assert.rejects(readEncryption(open), /is no age public key/);
+  });
+});

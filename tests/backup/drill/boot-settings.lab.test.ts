@@ -1,0 +1,221 @@
+/** What a boot reads of the archived files, as people have saved them; and whether their certificates belong together. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import { type ArchivedFiles, archivedFilesOf } from "../../../providers/backup/drill/archived-files.ts";
+import {
+  masterBootOf,
+  memberBootOf,
+  networkOfBoot,
+  urlOfMember,
+} from "../../../providers/backup/drill/boot-settings.ts";
+import { requireAuthorities, requireSnapshotOf } from "../../../providers/backup/drill/certificates.ts";
+import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
+import { newAuthority } from "./spoil.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "boot-settings-"));
+after(() => rmSync(folder, { recursive: true }));
+const signed = (name: string, by: string, extension = "basicConstraints=CA:FALSE"): string =>
+  `${newAuthority(name, name)} -days 30 -CA ${by}.crt -CAkey ${by}.key -addext ${extension}`;
+const certificates = [
+  ...["ca", "etcd-ca", "stranger"].map((name) => newAuthority(name, name)),
+  signed("between", "ca", "basicConstraints=CA:TRUE"),
+  ...[signed("admin", "ca"), signed("server", "ca"), signed("deep", "between"), signed("client", "etcd-ca")],
+  signed("member", "etcd-ca", "subjectAltName=DNS:alias.example.com"),
+];
+execFileSync("sh", ["-ec", certificates.join("\n")], { cwd: folder, stdio: "pipe" });
+const pem = (name: string): string => readFileSync(join(folder, name), "utf8");
+
+const kubeconfig = (server: string): string => `current-context: own
+contexts: [{name: other, context: {cluster: public, user: admin}}, {name: own, context: {cluster: own, user: admin}}]
+clusters:
+- {name: public, cluster: {server: "https://public.example.com"}}
+- {name: own, cluster: {server: "${server}", certificate-authority-data: ${btoa(pem("ca.crt"))}}}
+users: [{name: admin, user: {client-certificate-data: ${btoa(pem("admin.crt"))}}}]
+`;
+const archivedConfig = `servingInfo: {bindAddress: "0.0.0.0:443", certFile: master.server.crt, keyFile: master.server.key, clientCA: ca.crt}
+etcdClientInfo:
+  ca: /etc/origin/master/master.etcd-ca.crt
+  certFile: master.etcd-client.crt
+  keyFile: master.etcd-client.key
+  urls:
+  - https://etcd-0.example.com:2379
+  - https://etcd-1.example.com:2379
+kubernetesMasterConfig: {masterIP: 192.0.2.1}
+masterClients: {openshiftLoopbackKubeConfig: openshift-master.kubeconfig}
+bindPassword: CANARY
+`;
+const etcdConf = `ETCD_NAME=etcd-1.example.com
+#ETCD_WAL_DIR=/elsewhere
+ETCD_LISTEN_CLIENT_URLS="https://192.0.2.11:2379,https://127.0.0.1:2379"
+ETCD_INITIAL_ADVERTISE_PEER_URLS=https://peer-1.example.com:2380
+ETCD_CERT_FILE=/etc/etcd/server.crt
+ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.crt
+`;
+
+type Texts = Readonly<Record<string, string>>;
+const filesBelow = (host: string, place: string, texts: Texts): ArchivedFiles =>
+  archivedFilesOf(host, [], new Map(Object.entries(texts).map(([name, text]) => [`${place}/${name}`, text])));
+const masterWith = (texts: Texts = {}) =>
+  masterBootOf(
+    filesBelow("master-0", "etc/origin/master", {
+      "master-config.yaml": archivedConfig,
+      "openshift-master.kubeconfig": kubeconfig("https://master-0.example.com"),
+      "admin.kubeconfig": kubeconfig("https://lb.example.com"),
+      ...{ "ca.crt": pem("ca.crt"), "ca.key": pem("ca.key"), "master.server.crt": pem("server.crt") },
+      ...{ "master.etcd-ca.crt": pem("etcd-ca.crt"), "master.etcd-client.crt": pem("client.crt") },
+      ...texts,
+    }),
+  );
+const memberWith = (texts: Texts = {}) =>
+  memberBootOf(
+    filesBelow("etcd-1", "etc/etcd", {
+      "etcd.conf": etcdConf,
+      "server.crt": pem("member.crt"),
+      "ca.crt": pem("etcd-ca.crt"),
+      ...texts,
+    }),
+    "systemd",
+  );
+
+describe("names and addresses", () => {
+  const networkOf = (master = masterWith(), member = memberWith()) =>
+    networkOfBoot(master, member, urlOfMember(master, member) ?? "");
+  it("come from the configuration; the other members are nowhere", () => {
+    assert.deepEqual(networkOf(), {
+      addresses: ["192.0.2.1", "192.0.2.11"],
+      hosts:
+        "240.0.0.1 etcd-0.example.com\n192.0.2.11 etcd-1.example.com\n192.0.2.1 master-0.example.com\n192.0.2.11 peer-1.example.com\n127.0.0.1 localhost\n",
+    });
+  });
+  it("are the same in files that Windows has saved", () => {
+    const saved = (text: string): string => text.replaceAll("\n", "\r\n");
+    assert.deepEqual(
+      networkOf(
+        masterWith({ "master-config.yaml": `\ufeff${saved(archivedConfig)}` }),
+        memberWith({ "etcd.conf": saved(etcdConf) }),
+      ),
+      networkOf(),
+    );
+  });
+  it("find the member by its address or by its certificate, and no stranger", () => {
+    const urlBy = (host: string) =>
+      urlOfMember(
+        masterWith({ "master-config.yaml": archivedConfig.replace("etcd-1.example.com", host) }),
+        memberWith(),
+      );
+    assert.deepEqual(["192.0.2.11", "alias.example.com", "etcd-9.example.com"].map(urlBy), [
+      "https://192.0.2.11:2379",
+      "https://alias.example.com:2379",
+      undefined,
+    ]);
+  });
+  it("are refused with file and key, and without a value", () => {
+    const refusal = (text: string) => () => masterWith({ "master-config.yaml": text });
+    assert.throws(
+      refusal(`${archivedConfig}  x: [CANARY`),
+      /^(?![^]*CANARY).*master-0: \/etc\/origin\/master\/master-config\.yaml in its archive is no YAML \(line 1\d\)/,
+    );
+    assert.throws(
+      refusal(archivedConfig.replace("etcd-0.example.com", "a b")),
+      /has no usable etcdClientInfo\.urls\.0/,
+    );
+    assert.throws(refusal(""), /has no usable content/);
+    assert.throws(
+      refusal(archivedConfig.replace("openshift-master.kube", "gone.kube")),
+      /gone\.kubeconfig in its archive is missing/,
+    );
+    assert.throws(
+      () => memberWith({ "etcd.conf": "ETCD_NAME=a\n" }),
+      /etcd-1: .* does not set ETCD_LISTEN_CLIENT_URLS/,
+    );
+  });
+});
+
+it("links are followed within the archive, and never for ever", () => {
+  const link = (path: string, target: string, type: ArchiveEntry["type"] = "symlink"): ArchiveEntry => ({
+    path,
+    target,
+    type,
+    mode: "0777",
+    uid: 0,
+    gid: 0,
+    size: 0,
+  });
+  const entries = [
+    link("etc/origin", "/data/origin"),
+    link("data/origin/a", "../origin/b"),
+    link("data/origin/b", "data/c", "link"),
+    link("loop", "loop/x"),
+  ];
+  const { read } = archivedFilesOf("master-0", entries, new Map([["data/c", "text"]]));
+  assert.deepEqual(["/etc/origin/a", "/../../data/./c", "/loop", "/etc/passwd"].map(read), [
+    "text",
+    "text",
+    undefined,
+    undefined,
+  ]);
+});
+
+describe("authorities", () => {
+  const now = Date.now();
+  const judged =
+    (master: Texts, member: Texts = {}, at = now) =>
+    () =>
+      requireAuthorities(masterWith(master), memberWith(member), at);
+  it("pass with bundles and with an authority in between", () => {
+    assert.doesNotThrow(judged({}));
+    assert.doesNotThrow(
+      judged({
+        "ca.crt": pem("stranger.crt") + pem("ca.crt"),
+        "master.server.crt": pem("deep.crt") + pem("between.crt"),
+      }),
+    );
+  });
+  const stranger = pem("stranger.crt");
+  for (const [what, attempt, cause] of [
+    [
+      "the clients' authority",
+      judged({ "ca.crt": stranger }),
+      /admin\.kubeconfig of master-0 is signed by a "ca" that is not in \S+\/ca\.crt of master-0, which holds "stranger"/,
+    ],
+    [
+      "the API's certificate",
+      judged({ "master.server.crt": stranger + pem("between.crt") }),
+      /master\.server\.crt of master-0 is signed by a "stranger"/,
+    ],
+    [
+      "etcd's authority on the master",
+      judged({ "master.etcd-ca.crt": stranger }),
+      /server\.crt of etcd-1 .* not in \S+master\.etcd-ca\.crt of master-0/,
+    ],
+    [
+      "etcd's authority on the member",
+      judged({}, { "ca.crt": stranger }),
+      /etcd-client\.crt of master-0 .* not in \/etc\/etcd\/ca\.crt of etcd-1/,
+    ],
+    ["the authority's key", judged({ "ca.key": pem("stranger.key") }), /master\/ca\.key is not the key of /],
+    [
+      "the key of etcd's authority",
+      judged({}, { "ca/ca.crt": stranger, "ca/ca.key": "" }),
+      /\/etc\/etcd\/ca\/ca\.key is not the key of /,
+    ],
+    ["an empty file", judged({ "ca.crt": "" }), /ca\.crt of master-0 holds no certificate/],
+    [
+      "a certificate that has ended",
+      judged({}, {}, now + 31 * 86_400_000),
+      /admin\.kubeconfig of master-0 ended on 20\d\d-/,
+    ],
+  ] as const)
+    it(`name ${what}`, () => assert.throws(attempt, cause));
+
+  it("tell the snapshot of another cluster, unless it is encrypted", () => {
+    const published = (value: string) => () => requireSnapshotOf(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
+    assert.doesNotThrow(published(stranger + pem("ca.crt")));
+    assert.doesNotThrow(published("k8s:enc:aescbc:v1:key1:"));
+    assert.throws(published(stranger), /a\.db is a snapshot of another cluster: its APIs trusted a "stranger"/);
+  });
+});

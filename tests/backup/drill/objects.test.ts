@@ -1,0 +1,47 @@
+/** The counting script, with an `oc` that answers as a cluster in trouble does. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { objectsProbe, parseObjects, unreadKinds } from "../../../providers/backup/drill/objects.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "objects-"));
+after(() => rmSync(folder, { recursive: true }));
+const uid = "0f0e0d0c-0b0a-0908-0706-050403020100";
+
+function countedWith(cases: string): ReturnType<typeof parseObjects> {
+  writeFileSync(
+    join(folder, "oc"),
+    `#!/bin/sh\ncase $3 in\n${cases}\nnamespace) printf ${uid} ;;\n*) echo No resources found. >&2 ;; esac\n`,
+    { mode: 0o755 },
+  );
+  return parseObjects(
+    execFileSync("sh", ["-c", objectsProbe()], { env: { PATH: `${folder}:/usr/bin:/bin` }, encoding: "utf8" }),
+  );
+}
+
+test("rows are counted beside warnings; a list that breaks off is not, and an unknown kind matters if the cluster has it", () => {
+  const booted = countedWith(`nodes) echo 'unable to retrieve the complete list of server APIs: metrics' >&2; seq 3 ;;
+secrets) seq 500; echo 'Error from server: no matching prefix found' >&2; exit 1 ;;
+routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`);
+  assert.ok("counts" in booted);
+  assert.deepEqual(
+    ["Nodes", "pods", "secrets", "routes"].map((kind) => booted.counts[kind]),
+    [3, 0, undefined, undefined],
+  );
+  const secrets = "secrets (Error from server: no matching prefix found)";
+  assert.deepEqual(unreadKinds(booted, undefined), [secrets]);
+  assert.deepEqual(unreadKinds(booted, { cluster: uid, counts: { routes: 2 }, unread: {} }), [
+    "routes (it does not know them)",
+    secrets,
+  ]);
+});
+
+test("an API that does not answer is told by what oc said", () => {
+  assert.deepEqual(countedWith("*) echo 'The connection was refused' >&2; exit 1 ;;"), {
+    unreachable: "The connection was refused",
+  });
+  assert.deepEqual(parseObjects("garbage"), { unreachable: "no answer" });
+});

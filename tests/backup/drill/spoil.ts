@@ -1,0 +1,37 @@
+/** Spoils backups on this machine, in a way that their manifests do not show. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
+
+/** Makes the manifest say what the file is now, as if it had been taken so. */
+export function resealBackup(archive: string): void {
+  const bytes = readFileSync(archive);
+  const manifest = JSON.parse(readFileSync(`${archive}.json`, "utf8")) as object;
+  writeFileSync(`${archive}.json`, JSON.stringify({ ...manifest, sha256: sha256Hex(bytes), bytes: bytes.length }));
+}
+
+/** Runs a script in the unpacked archive, and packs it again. */
+export function repackBackup(archive: string, script: string): void {
+  const folder = mkdtempSync(join(tmpdir(), "repacked-"));
+  try {
+    execFileSync("sh", ["-ec", `tar -xzf "$1"\n${script}\ntar -czf "$1" -- *`, "sh", archive], {
+      cwd: folder,
+      stdio: "pipe",
+    });
+    resealBackup(archive);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** Shell that makes an authority, `<stem>.crt` and `<stem>.key`. */
+export const newAuthority = (stem: string, name: string): string =>
+  `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${stem}.key -out ${stem}.crt -subj /CN=${name} -days 900`;
+
+export function flipByteIn(path: string, at: number): void {
+  const bytes = readFileSync(path);
+  bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+  writeFileSync(path, bytes);
+}

@@ -1,0 +1,324 @@
+/** Nights of backups in real folders. The hosts' scripts run in this machine's shell. */
+import assert from "node:assert/strict";
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { after, test } from "node:test";
+import fc from "fast-check";
+import { pruneBackups } from "../../providers/backup/apply-prune.ts";
+import { keepDrill } from "../../providers/backup/drill/collect-last-drills.ts";
+import { timeOfSet } from "../../providers/backup/sets.ts";
+import { scheduleOf } from "../../providers/engine/model/schedule.ts";
+import type { BackupKind } from "../../providers/formats/backup-names.ts";
+import type { RemoteHost } from "../../providers/remote/host/host.ts";
+import { thisMachine } from "../../providers/remote/machine/local-host.ts";
+import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
+import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
+import { samples } from "../support/samples.ts";
+import { removalPlanOf } from "../support/world.ts";
+import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
+
+const top = mkdtempSync(join(tmpdir(), "retention-"));
+after(() => rmSync(top, { recursive: true }));
+
+interface Night {
+  /** Hosts that answer. */
+  readonly hosts?: readonly string[];
+  /** The member that gives the snapshot; by default the first host. */
+  readonly member?: string;
+  readonly missing?: BackupKind | undefined;
+  /** The result of a drill, if there is one. */
+  readonly boots?: boolean | undefined;
+}
+
+interface TakenFile {
+  readonly kind: BackupKind;
+  readonly host: string;
+  readonly set: string;
+  readonly archive: string;
+  readonly path: string;
+  damaged: boolean;
+}
+
+class BackupSite {
+  readonly archive = mkdtempSync(join(top, "here-"));
+  readonly directory = mkdtempSync(join(top, "it's there-"));
+  readonly files: TakenFile[] = [];
+  readonly warnings: string[] = [];
+  /** Hosts that stop answering once their backups are taken. */
+  readonly broken = new Set<string>();
+  clusterId = "c1";
+  keep: number;
+  readonly drill: boolean;
+
+  constructor(keep: number, drill = false) {
+    this.keep = keep;
+    this.drill = drill;
+  }
+
+  async take(set: string, { hosts = ["m0", "m1"], member = hosts[0] ?? "", missing, boots }: Night): Promise<void> {
+    const kinds = (host: string): BackupKind[] =>
+      host === member ? ["master", "etcd-config", "etcd-v2", "etcd-snapshot"] : ["master", "etcd-config"];
+    for (const host of hosts)
+      for (const kind of kinds(host).filter((each) => each !== missing)) {
+        const { archive, path } = storeBackup(this, kind, host, set);
+        this.files.push({ kind, host, set, archive, path, damaged: false });
+      }
+    if (boots === undefined || missing !== undefined) return;
+    await keepDrill(this.archive, { at: new Date().toISOString(), set, result: boots ? "passed" : "failed", says: "" });
+  }
+
+  prune(current: string): Promise<void> {
+    const { archive, directory, keep, drill } = this;
+    const down = () => Promise.reject(new Error("no connection"));
+    const host = (name: string) =>
+      ({ ...thisMachine, name, ...(this.broken.has(name) && { ask: down }) }) as RemoteHost;
+    const [say, warn] = [() => undefined, (text: string) => void this.warnings.push(text)];
+    return pruneBackups({ archive, directory, keep, drill, current, now: timeOfSet(current), host, say, warn });
+  }
+
+  async nights(days: readonly number[], night: Night = {}): Promise<void> {
+    for (const day of days) {
+      await this.take(setOfDay(day), night);
+      await this.prune(setOfDay(day));
+    }
+  }
+
+  file(kind: BackupKind, host: string, day: number): TakenFile {
+    const isIt = (file: TakenFile) => file.kind === kind && file.host === host && file.set === setOfDay(day);
+    return this.files.find(isIt) ?? assert.fail(`no ${kind} of ${host} on day ${day}`);
+  }
+
+  /** The days of the files that are left of a kind, on this machine and on the hosts. */
+  days(kind: BackupKind, host?: string): { here: number[]; there: number[] } {
+    const some = this.files.filter((file) => file.kind === kind && (host ?? file.host) === file.host);
+    const dayOf = ({ set }: TakenFile): number => 1 + (timeOfSet(set) - timeOfSet(setOfDay(1))) / 86_400_000;
+    const left = (side: "archive" | "path") => some.filter((file) => existsSync(file[side])).map(dayOf);
+    return { here: left("archive"), there: left("path") };
+  }
+}
+
+const onBothSides = (...days: number[]) => ({ here: days, there: days });
+
+test("both resources prune last, once their other steps and the drill have ended", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const settings = { ...change.settings, backup: { ...change.settings.backup, drill: true } };
+  const stages = [masterBackup, etcdSnapshot].map(({ plan }) =>
+    scheduleOf(plan(world, { ...change, settings }), 1).map(({ chains }) => chains.flat().at(-1)?.do),
+  );
+  assert.deepEqual(stages, [
+    ["backup", "prune"],
+    ["snapshot", "drill", "prune"],
+  ]);
+});
+
+test("good nights leave `keep` sets, and remove the manifests with the archives", async () => {
+  const site = new BackupSite(2);
+  await site.nights([1, 2, 3, 4]);
+  for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
+    assert.deepEqual(site.days(kind, "m0"), onBothSides(3, 4), kind);
+  assert.equal(readdirSync(join(site.archive, "m1")).length, 2 * 2 * 2);
+  assert.deepEqual(site.warnings, []);
+});
+
+test("nights without a snapshot remove nothing, and their files do not push complete sets out later", async () => {
+  const site = new BackupSite(2);
+  await site.nights([1, 2]);
+  await site.nights([3, 4, 5], { missing: "etcd-snapshot" });
+  assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 3, 4, 5));
+  await site.nights([6]);
+  assert.deepEqual(site.days("master", "m0"), onBothSides(2, 5, 6));
+  await site.nights([7]);
+  for (const kind of ["master", "etcd-v2"] as const) assert.deepEqual(site.days(kind, "m0"), onBothSides(6, 7));
+});
+
+test("with `backup.drill`, a set that does not boot removes nothing", async () => {
+  const site = new BackupSite(1, true);
+  await site.nights([1], { boots: true });
+  await site.nights([2], { boots: false });
+  await site.nights([3]);
+  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 2, 3));
+  await site.nights([4], { boots: true });
+  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(4));
+});
+
+test("the last set that booted stays whole, however many sets fail their drills", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1], { boots: true });
+  await site.nights([2, 3, 4], { boots: false });
+  for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
+    assert.deepEqual(site.days(kind, "m0"), onBothSides(1, 4), kind);
+});
+
+test("while it is unknown which set booted last, nothing is removed", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1], { boots: true });
+  writeFileSync(join(site.archive, "_drills.json"), "{");
+  await site.nights([2], { boots: false });
+  assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2));
+  assert.match(site.warnings.join(), /the last set that booted is unknown: \S+_drills\.json was damaged/);
+  await site.nights([3], { boots: true });
+  assert.deepEqual(site.days("master", "m0"), onBothSides(3));
+});
+
+test("sets that are dated in the future are reported, and neither count nor go", async () => {
+  const site = new BackupSite(2);
+  await site.nights([400, 401, 1, 2, 3]);
+  assert.deepEqual(site.days("master", "m0"), onBothSides(400, 401, 2, 3));
+  assert.match(site.warnings.at(-1) ?? "", new RegExp(`dated in the future: ${setOfDay(401)}, ${setOfDay(400)}\\.`));
+});
+
+test("a damaged archive does not count, even if it has its size", async () => {
+  const site = new BackupSite(2);
+  await site.nights([1, 2]);
+  damageFile(site.file("master", "m0", 2).archive);
+  await site.nights([3]);
+  assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 3));
+  assert.match(site.warnings.join(), new RegExp(`do not match their manifests.*/m0-${setOfDay(2)}`));
+  await site.nights([4]);
+  assert.deepEqual(site.days("master", "m0"), onBothSides(3, 4));
+});
+
+test("a copy that was cut short on its host does not count there", async () => {
+  const site = new BackupSite(3);
+  await site.nights([1]);
+  await site.nights([2, 3], { missing: "etcd-snapshot" });
+  writeFileSync(site.file("master", "m0", 3).path, "half");
+  await site.nights([4, 5], { missing: "etcd-snapshot" });
+  await site.nights([6]);
+  assert.deepEqual(site.days("master", "m1"), onBothSides(1, 4, 5, 6));
+  writeFileSync(site.file("master", "m0", 5).path, "half");
+  await site.nights([7]);
+  assert.deepEqual(site.days("master", "m0"), { here: [1, 5, 6, 7], there: [1, 4, 5, 6, 7] });
+});
+
+test("a silent host keeps its archives; snapshots count per set, whichever member gave them", async () => {
+  const site = new BackupSite(3);
+  await site.nights([1, 2, 3], { member: "m1" });
+  site.keep = 2;
+  await site.nights([4, 5, 6], { hosts: ["m0"] });
+  assert.deepEqual(site.days("master", "m1"), onBothSides(1, 2, 3));
+  assert.deepEqual(site.days("master", "m0"), onBothSides(5, 6));
+  assert.deepEqual(site.days("etcd-snapshot"), { here: [5, 6], there: [1, 2, 3, 5, 6] });
+  await site.nights([7]);
+  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(6, 7));
+  assert.deepEqual(site.days("master", "m1"), onBothSides(3, 7));
+});
+
+test("another cluster's sets in the same folder are reported and left alone", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1]);
+  site.clusterId = "c2";
+  await site.nights([2, 3], { hosts: ["staging-0"] });
+  assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 3));
+  assert.match(site.warnings.join(), new RegExp(`also has sets of another cluster: ${setOfDay(1)}\\.`));
+});
+
+test("old snapshots still go after all hosts were replaced, and after a restore gave etcd another id", async () => {
+  const site = new BackupSite(1);
+  await site.nights([1]);
+  await site.nights([2], { hosts: ["m2"] });
+  site.clusterId = "c2";
+  await site.nights([3], { hosts: ["m2"] });
+  assert.deepEqual([site.days("etcd-snapshot").here, site.days("master", "m0").here, site.warnings], [[3], [1], []]);
+});
+
+test("a host that fails meanwhile is reported, and the others are pruned", async () => {
+  const site = new BackupSite(1);
+  site.broken.add("m0");
+  await site.nights([1, 2], { member: "m1" });
+  assert.deepEqual(site.days("master", "m0"), { here: [2], there: [1, 2] });
+  assert.deepEqual(site.days("master", "m1"), onBothSides(2));
+  assert.match(site.warnings.join(), /Old backups on m0 were not removed: no connection/);
+});
+
+test("the hosts are pruned when the copies on this machine are moved elsewhere every day", async () => {
+  const site = new BackupSite(2);
+  for (const day of [1, 2, 3, 4]) {
+    rmSync(site.archive, { recursive: true });
+    await site.nights([day]);
+  }
+  assert.deepEqual(site.days("master", "m0"), { here: [4], there: [3, 4] });
+});
+
+test("a file with another name, without a manifest, or of another size is neither counted nor removed", async () => {
+  const site = new BackupSite(2);
+  await site.nights([1, 2]);
+  const names = ["m0-20251124.tar.gz", `other-m0-${setOfDay(0)}.tar.gz`, `m0-${setOfDay(0, "00000g")}.tar.gz`];
+  const foreign = [
+    ...[site.archive, site.directory].flatMap((folder) => names.map((name) => join(folder, "m0", name))),
+    ...[setOfDay(0), setOfDay(3, "000000")].map((set) => join(site.archive, "m0", `m0-${set}.tar.gz`)),
+    join(site.directory, "m0", `m0-${setOfDay(0)}.tar.gz.age`),
+  ];
+  for (const path of foreign) writeFileSync(path, "x");
+  appendFileSync(site.file("master", "m0", 1).archive, "altered");
+  await site.nights([3]);
+  assert.deepEqual(site.days("master", "m0"), { here: [1, 2, 3], there: [2, 3] });
+  assert.deepEqual(foreign.filter(existsSync), foreign);
+});
+
+const rarely = <T>(...values: T[]): fc.Arbitrary<T | undefined> =>
+  fc.oneof({ weight: 3, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary: fc.constantFrom(...values) });
+
+const anyNight = fc.record({
+  hosts: fc.constantFrom<string[]>(["m0", "m1"], ["m1", "m0"], ["m0"], ["m1"]),
+  missing: rarely<BackupKind>("etcd-snapshot", "master", "etcd-config"),
+  boots: fc.constantFrom(true, true, false, undefined),
+  /** Days by which the clock is wrong. */
+  clockError: rarely(-500, -2, 2, 500),
+  /** Which of the newest files rots before the night. */
+  rots: rarely(1, 2, 3, 4, 5, 6, 9),
+});
+
+test("random nights with failures, damage and wrong clocks never cost the last restorable set", async () => {
+  const nights = fc.array(anyNight, { minLength: 6, maxLength: 14 });
+  let removals = 0;
+  const property = fc.asyncProperty(fc.integer({ min: 1, max: 3 }), fc.boolean(), nights, async (keep, drill, all) => {
+    const site = new BackupSite(keep, drill);
+    const intact = (): TakenFile[] => site.files.filter((file) => !file.damaged && existsSync(file.archive));
+    let booted = "";
+    for (const [day, { clockError = 0, rots, ...night }] of all.entries()) {
+      const rotting = rots === undefined ? undefined : intact().at(-rots);
+      if (rotting !== undefined) damageFile(Object.assign(rotting, { damaged: true }).archive);
+      const current = setOfDay(day + clockError, day.toString(16).padStart(6, "0"));
+      await site.take(current, night);
+      if (night.boots === true && night.missing === undefined) booted = current;
+      const before = site.files.flatMap((file) =>
+        [file.archive, file.path].filter(existsSync).map((at) => ({ file, at })),
+      );
+      const restorable = restorableSets(site.files.filter(({ archive }) => existsSync(archive)));
+      await site.prune(current);
+
+      const removed = before.filter(({ at }) => !existsSync(at));
+      removals += removed.length;
+      if (night.missing !== undefined || (drill && night.boots !== true)) assert.deepEqual(removed, []);
+      const kept = [current, booted, restorable.at(-1), ...restorable.filter((set) => set <= current).slice(-keep)];
+      for (const { file, at } of removed) {
+        assert.ok(!kept.includes(file.set), `${at} belongs to a set that must stay`);
+        const isEtcdData = file.kind === "etcd-snapshot" || file.kind === "etcd-v2";
+        assert.ok(isEtcdData || night.hosts.includes(file.host), `${at} is of a silent host`);
+        const replaces = ({ kind, host }: TakenFile): boolean =>
+          isEtcdData ? kind === "etcd-snapshot" : kind === file.kind && host === file.host;
+        const sameSide = at === file.archive ? intact() : site.files.filter(({ path }) => existsSync(path));
+        const newer = sameSide.filter((other) => replaces(other) && other.set > file.set && other.set <= current);
+        assert.ok(newer.length >= keep, `${basename(at)} has only ${newer.length} newer verified files`);
+      }
+    }
+    // Once all is well again, nothing piles up.
+    const good = Array.from({ length: keep }, (_, n) => 600 + n);
+    await site.nights(good, { boots: true });
+    for (const kind of ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const)
+      assert.deepEqual(site.days(kind, "m0"), onBothSides(...good));
+  });
+  await fc.assert(property, { seed: 20_261_227, numRuns: samples(12) });
+  assert.ok(removals > samples(100), `only ${removals} files were removed`);
+});
+
+/** The oldest first. */
+function restorableSets(files: readonly TakenFile[]): string[] {
+  return [...new Set(files.map(({ set }) => set))].sort().filter((name) => {
+    const own = files.filter(({ set }) => set === name);
+    const has = (wanted: string): boolean => own.some(({ kind }) => kind === wanted);
+    return ["master", "etcd-config", "etcd-snapshot"].every(has) && !own.some(({ damaged }) => damaged);
+  });
+}

@@ -1,0 +1,160 @@
+/** Sets of backups in a real folder: which one is booted, and which one stands for a lost file. */
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, test } from "node:test";
+import { sshDriver } from "../../providers/actions/ssh-driver.ts";
+import { drillBackups } from "../../providers/backup/drill/apply-drill.ts";
+import { keepDrill, lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
+import { openProvedBackup, proveBackup } from "../../providers/backup/drill/collect-set.ts";
+import { backupSetsOf, chooseBackupSet, laterSetName, timeOfSet } from "../../providers/backup/sets.ts";
+import { lastCompleteBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
+import type { BackupKind } from "../../providers/formats/backup-names.ts";
+import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
+import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
+import { damageFile, setOfDay, storeBackup } from "./stored-files.ts";
+
+let folder = "";
+beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "sets-"))));
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const taken = (kind: BackupKind, host: string, day: number) =>
+  storeBackup({ archive: folder }, kind, host, setOfDay(day));
+const now = timeOfSet(setOfDay(10));
+const takeWhole = (day: number) =>
+  (["master", "etcd-config", "etcd-snapshot"] as const).map((kind) => taken(kind, "m0", day));
+const chosen = async (named?: string) => {
+  const { set, passedOver } = chooseBackupSet(backupSetsOf(await storedBackups(folder), now), "here", named);
+  return [set.name, ...passedOver];
+};
+
+test("the newest complete set is taken, and a newer one that is not is told", async () => {
+  await assert.rejects(chosen(), /there is no complete set of backups in here: take one with/);
+  const [first] = [...takeWhole(1), ...takeWhole(2)];
+  writeFileSync(`${taken("master", "m0", 3).archive.replace("m0-", "etcd-config-m0-")}.part`, "");
+  assert.deepEqual(await chosen(), [
+    setOfDay(2),
+    `${setOfDay(3)} has no snapshot of etcd, no archive of a member's /etc/etcd`,
+  ]);
+  for (const name of [setOfDay(1), first?.archive]) assert.deepEqual(await chosen(name), [setOfDay(1)]);
+  storeBackup({ archive: folder }, "master", "m0", setOfDay(4, "000004"));
+  await assert.rejects(chosen("021500-000004"), /\(20260104-021500-000004 has no snapshot/);
+  await assert.rejects(
+    chosen(setOfDay(3)),
+    /no complete set "20260103-\S+" in here \(.* has no snapshot.*\): name one of 20260102-\S+, 20260101-/,
+  );
+  await assert.rejects(chosen(""), /no complete set ""/);
+});
+
+test("a set that is dated in the future is taken only if there is no other", async () => {
+  takeWhole(400);
+  assert.deepEqual(await chosen(), [setOfDay(400)]);
+  takeWhole(2);
+  assert.deepEqual(await chosen(), [setOfDay(2), `${setOfDay(400)} is dated in the future`]);
+});
+
+async function drill(say: () => void = () => undefined) {
+  const warn = (text: string) => assert.fail(text);
+  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, say, warn })).report;
+}
+
+test("a set that is removed during its drill was not tried", async () => {
+  const files = takeWhole(1);
+  const { result, cause = "" } = await drill(() => files.forEach(({ archive }) => rmSync(archive)));
+  assert.equal(result, "not tried");
+  assert.match(cause, /was removed during the drill/);
+  assert.deepEqual(Object.keys(await lastDrillsIn(folder)), ["notTried"]);
+});
+
+test("a size in a manifest that is one byte off is damage, for a stored file and for its plain content", async () => {
+  const { archive, bytes } = taken("master", "m0", 1);
+  const [listed = assert.fail()] = await storedBackups(folder);
+  const proved = await proveBackup(listed);
+  assert.equal(Buffer.concat(await (await openProvedBackup(proved, {})).toArray()).length, bytes);
+  for (const wrong of [bytes - 1, bytes + 1])
+    await assert.rejects(
+      (await openProvedBackup({ ...proved, bytes: wrong }, {})).toArray(),
+      /is damaged: its content/,
+    );
+  writeFileSync(`${archive}.json`, readFileSync(`${archive}.json`, "utf8").replace(`:${bytes},`, `:${bytes + 1},`));
+  await assert.rejects(proveBackup(listed), new RegExp(`it has ${bytes} bytes, and its manifest says ${bytes + 1}`));
+});
+
+test("of two drills that end together, both results are kept; a damaged file is reported until a drill passes", async () => {
+  const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), says: "" };
+  const [passed, failed] = [
+    { ...summary, result: "passed" },
+    { ...summary, result: "failed" },
+  ] as const;
+  await Promise.all([keepDrill(folder, passed), keepDrill(folder, failed)]);
+  assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
+  writeFileSync(join(folder, "_drills.json"), '{"passed":');
+  await keepDrill(folder, failed);
+  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json was damaged/);
+  await keepDrill(folder, passed);
+  assert.deepEqual(await lastDrillsIn(folder), { passed });
+});
+
+test("a file without its manifest, and one that is no archive, fail the drill before any program is needed", async () => {
+  const [master] = takeWhole(1);
+  assert.match(
+    (await drill()).cause ?? "",
+    /m0-\S+\.tar\.gz is damaged: it is no whole archive \(incorrect header check\)/,
+  );
+  writeFileSync(`${master?.archive ?? ""}.json`, "{");
+  const { result, cause = "", made } = await drill();
+  assert.match(cause, /is damaged: its manifest \S+ is missing or cannot be read/);
+  assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
+});
+
+const { probes } = sshDriver;
+
+test("a later verified archive of the same host stands for a lost one, and nothing else does", async () => {
+  taken("master", "m0", 1);
+  const outputs = { backups: { m0: taken("master", "m0", 2) } };
+  const [later, altered] = [taken("master", "m0", 3), taken("master", "m0", 4)];
+  writeFileSync(altered.archive, "x".repeat(altered.bytes));
+  taken("master", "m1", 5);
+  taken("etcd-config", "m0", 5);
+  assert.deepEqual(await masterBackup.superseded(outputs, probes), outputs);
+  rmSync(outputs.backups.m0.archive);
+  assert.deepEqual(await masterBackup.superseded(outputs, probes), { backups: { m0: later } });
+  rmSync(later.archive);
+  assert.match(
+    (await masterBackup.lost(await masterBackup.superseded(outputs, probes), probes)).join(),
+    /20260102-\S+\.tar\.gz is gone/,
+  );
+});
+
+test("a later snapshot of any member stands for a lost one", async () => {
+  const outputs = { snapshot: taken("etcd-snapshot", "m0", 1), configs: {} };
+  const later = taken("etcd-snapshot", "m1", 2);
+  rmSync(outputs.snapshot.archive);
+  assert.deepEqual(await etcdSnapshot.superseded(outputs, probes), { snapshot: later, configs: {} });
+});
+
+test("a master's backup is as old as the newest complete set with a verified archive of it", async () => {
+  const ages = () => lastCompleteBackups(folder, ["m0", "m1", "m2", "m3"], now);
+  const rename = ({ archive }: { archive: string }, ending: string): void => {
+    for (const tail of ["", ".json"]) renameSync(archive + tail, archive.replace(/\.tar\.gz$/, ending) + tail);
+  };
+  for (const day of [1, 2, 3, 400]) takeWhole(day);
+  rename(taken("master", "m1", 1), ".tar");
+  rename(taken("master", "m1", 2), ".tar.gz.part");
+  damageFile(taken("master", "m1", 3).archive);
+  rename(taken("master", "m2", 2), ".tar.age");
+  rmSync(`${taken("master", "m3", 3).archive}.json`);
+  for (const host of ["m0", "m3"]) taken("master", host, 4);
+  damageFile(takeWhole(5)[2]?.archive ?? "");
+  const timeOf = (day: number): number => Date.UTC(2026, 0, day, 2, 15);
+  assert.deepEqual(await ages(), { m0: timeOf(3), m1: timeOf(1), m2: timeOf(2) });
+  assert.deepEqual(await lastCompleteBackups(join(folder, "not-there"), ["m0"], now), {});
+});
+
+test("a run's later backup sorts after its set, even within the same second or after the clock went back", () => {
+  const set = "20260101-235959-a1b2c3";
+  for (const offset of [-60_000, 0, 999])
+    assert.equal(laterSetName(set, timeOfSet(set) + offset), "20260102-000000-a1b2c3");
+  assert.equal(laterSetName(set, timeOfSet(set) + 62_000), "20260102-000101-a1b2c3");
+});

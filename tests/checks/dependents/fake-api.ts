@@ -1,0 +1,94 @@
+/** An API server that only lists the objects it is given, for the real kubectl. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { kubernetesFolder } from "../../../lab/kubernetes.ts";
+import { groupBy } from "../../../providers/formats/collections.ts";
+
+export interface ApiObject {
+  readonly kind: string;
+  readonly metadata: {
+    readonly name: string;
+    readonly namespace?: string;
+    readonly labels?: Readonly<Record<string, string>>;
+  };
+  readonly spec?: object;
+  readonly status?: object;
+}
+
+const kindsByVersion: Readonly<Record<string, readonly string[]>> = {
+  v1: ["Node", "PersistentVolume", "Pod", "Endpoints", "Service", "ReplicationController", "Secret", "ConfigMap"],
+  "certificates.k8s.io/v1": ["CertificateSigningRequest"],
+  "apps/v1": ["ReplicaSet", "StatefulSet"],
+  "batch/v1": ["Job"],
+  "network.openshift.io/v1": ["HostSubnet", "NetNamespace"],
+};
+
+const pluralOf = (kind: string): string => kind.toLowerCase().replace(/s?$/, "s");
+
+function answersOf(objects: readonly ApiObject[], hasSdn: boolean): Map<string, object> {
+  const versions = Object.entries(kindsByVersion).filter(([version]) => hasSdn || !version.startsWith("network"));
+  const groups = versions.slice(1).map(([groupVersion]) => {
+    const version = { groupVersion, version: "v1" };
+    return { name: groupVersion.split("/")[0], versions: [version], preferredVersion: version };
+  });
+  const answers = new Map<string, object>([
+    ["/api", { kind: "APIVersions", versions: ["v1"] }],
+    ["/apis", { kind: "APIGroupList", apiVersion: "v1", groups }],
+  ]);
+  for (const [apiVersion, kinds] of versions) {
+    const path = `/${apiVersion === "v1" ? "api" : "apis"}/${apiVersion}`;
+    const resources = kinds.map((kind) => ({
+      kind,
+      name: pluralOf(kind),
+      singularName: "",
+      namespaced: !/^(?:Node|PersistentVolume|HostSubnet|NetNamespace|CertificateSigningRequest)$/.test(kind),
+      verbs: ["get", "list"],
+    }));
+    answers.set(path, { kind: "APIResourceList", groupVersion: apiVersion, resources });
+    for (const kind of kinds) {
+      const items = objects.filter((object) => object.kind === kind).map((object) => ({ apiVersion, ...object }));
+      answers.set(`${path}/${pluralOf(kind)}`, { kind: `${kind}List`, apiVersion, metadata: {}, items });
+      for (const [namespace, some] of groupBy(items, ({ metadata }) => metadata.namespace)) {
+        const list = `${path}/namespaces/${namespace}/${pluralOf(kind)}`;
+        answers.set(list, { kind: `${kind}List`, apiVersion, metadata: {}, items: some });
+        for (const item of some) answers.set(`${list}/${item.metadata.name}`, item);
+      }
+    }
+  }
+  return answers;
+}
+
+export interface FakeApiOptions {
+  /** Whether it has the API group of OpenShift SDN. Default: true. */
+  readonly hasSdn?: boolean;
+  /** A path that it answers with an error. */
+  readonly failing?: string;
+}
+
+export async function withFakeApi<T>(
+  objects: readonly ApiObject[],
+  { hasSdn = true, failing }: FakeApiOptions,
+  work: (url: string) => Promise<T>,
+): Promise<T> {
+  const answers = answersOf(objects, hasSdn);
+  const server = createServer((request, response) => {
+    const [path = ""] = (request.url ?? "").split("?");
+    const answer = path === failing ? undefined : answers.get(path);
+    const failure = path === failing ? { code: 403, message: "denied" } : { code: 404, reason: "NotFound" };
+    response.writeHead(answer ? 200 : failure.code, { "content-type": "application/json" });
+    response.end(JSON.stringify(answer ?? { kind: "Status", apiVersion: "v1", status: "Failure", ...failure }));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    return await work(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+}
+
+/** A script for a played host's `oc`: the lab's kubectl, which talks to the API at `url`. */
+export const kubectlScript = (url: string): string =>
+  `KUBECONFIG=/dev/null exec ${join(kubernetesFolder(), "kubectl")} --server=${url} "$@"`;

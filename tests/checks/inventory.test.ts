@@ -1,0 +1,70 @@
+/** What Preflight tells of an inventory with templates, repeated variables, or the lines of a scale-up. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isLeaving } from "../../providers/engine/model/change-hosts.ts";
+import { notesOnReturn } from "../../providers/resources/ansible-inventory/plan-return.ts";
+import { planInventory } from "../../providers/resources/ansible-inventory/plan.ts";
+import { judgeInTexts as judge } from "../support/preflight.ts";
+import { inventoryOfFile, inventoryText, master, masterAddress, mastersOf, removalPlanOf } from "../support/world.ts";
+
+const { world, change } = removalPlanOf(4, [3]);
+const judgedInventory = (text: string, before: Readonly<Record<string, string>> | undefined = mastersOf(4)) =>
+  judge({ ...world, inventory: inventoryOfFile("/h", text) }, change, before).notes.filter((message) =>
+    /template/.test(message),
+  );
+
+describe("an ansible_host that is a template", () => {
+  const alias = `${inventoryText(3)}[new_masters]\nm3\n`;
+
+  it("does not hide a host that is there by its name: its lines go", () => {
+    const text = `${inventoryText(4)}[x]\nmaster-3.example.com ansible_host="{{ lookup('dig', inventory_hostname) }}"\n`;
+    assert.deepEqual(judgedInventory(text), []);
+    const [step] = planInventory({ ...world, inventory: inventoryOfFile("/h", text) }, change);
+    assert.equal(step?.do === "edit-inventory" && step.edit.after, `${inventoryText(3)}[x]\n`);
+  });
+
+  it("is told where only it could lead to the host, of a line and of a group, without its value", () => {
+    for (const text of [
+      `${alias}[x]\nm3 ansible_host="{{ canary }}"\n`,
+      `${alias}[x]\nm3\n[x:vars]\nansible_host={{ canary }}\n`,
+    ]) {
+      const [note, ...none] = judgedInventory(text);
+      assert.match(
+        note ?? "",
+        /^this machine: the inventory has master-3\.example\.com by no name or address, and the ansible_host of m3 is a template \(\{\{ … \}\}\)/,
+      );
+      assert.deepEqual(none, []);
+      assert.doesNotMatch(note ?? "", /canary/);
+      assert.deepEqual(planInventory({ ...world, inventory: inventoryOfFile("/h", text) }, change), []);
+    }
+  });
+
+  it("is not told of a host that has left already, nor where the address is plain", () => {
+    const text = `${alias}[x]\nm3 ansible_host="{{ canary }}"\n`;
+    assert.deepEqual(judgedInventory(text, mastersOf(3)), []);
+    assert.deepEqual(judgedInventory(`${alias}[x]\nm3 ansible_host=${masterAddress(3)}\n`), []);
+    assert.deepEqual(judgedInventory(alias), []);
+    assert.equal(isLeaving(master(3), change), true);
+  });
+});
+
+it("a master that its scale-up left in [new_masters] is to be moved, and gets no second line", () => {
+  const text = `[new_masters]\n${master(3)}\n[new_nodes]\n${master(3)}\n${inventoryText(3)}`;
+  const steady = removalPlanOf(4, []);
+  const left = { ...steady.world, inventory: inventoryOfFile("/h", text) };
+  const remedy =
+    /move its line from \[new_masters\] \(line 2\) to \[masters\], and from \[new_nodes\] \(line 4\) to \[nodes\]$/;
+  assert.match(judge(left, steady.change, undefined).refusals.join("\n"), remedy);
+  assert.match(notesOnReturn(left, steady.change).join("\n"), remedy);
+});
+
+it("of a variable that YAML has twice the last counts, both stay, and the lines are told", () => {
+  const staying = `masters:\n  vars:\n    a: canary\n    a: { b: 1,\n      b: 2 }\n  hosts:\n    master-[0:2].example.com:\n`;
+  const text = `${staying}    m3:\n      ansible_host: 10.0.0.1\n      ansible_host: ${masterAddress(3)}\n`;
+  const twice = { ...world, inventory: inventoryOfFile("/h.yml", text) };
+  const { refusals, notes } = judge(twice, change, mastersOf(4));
+  assert.deepEqual(refusals, []);
+  assert.match(notes.join("\n"), /\/h\.yml sets a variable a second time in line 4, 5, 10: the last value counts/);
+  const [step] = planInventory(twice, change);
+  assert.equal(step?.do === "edit-inventory" && step.edit.after, staying);
+});

@@ -1,0 +1,451 @@
+/**
+ * What the leftovers become: the resource whose own edit takes the line out, or what is left to the administrator; and
+ * how Preflight tells it.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isLeftToPeople, leavingPatterns, leftoverFindings } from "../../../providers/checks/leftovers/findings.ts";
+import { findingsInWords, unsearchedPlaces } from "../../../providers/checks/leftovers/format.ts";
+import { isReachable } from "../../../providers/cluster/host/facts.ts";
+import { linesNaming } from "../../../providers/cluster/host/patterns.ts";
+import type { ObjectMention } from "../../../providers/cluster/leftovers/cluster.ts";
+import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
+import type { FileMention, HostLeftovers, Leftovers } from "../../../providers/cluster/leftovers/host-files.ts";
+import { adviceFor, knownGlobs } from "../../../providers/cluster/leftovers/places.ts";
+import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { leavingHosts, stayingMasters } from "../../../providers/engine/model/change-hosts.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { asMasters } from "../../../providers/formats/roles.ts";
+import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import {
+  master,
+  mastersOf,
+  removalPlanOf,
+  swap,
+  unreachable,
+  withBalancer,
+  withFile,
+  withMasterConfig,
+} from "../../support/world.ts";
+
+const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
+const [lb0, node0] = ["lb-0.example.com", "node-0.example.com"];
+const none: HostLeftovers = { named: [], unread: [], cut: "" };
+
+/** Leftovers: what the texts of this world say, as the hosts' grep would find it, and `more` besides. */
+function swept(
+  world: World,
+  change: Change,
+  more: Record<string, FileMention[]> = {},
+  objects: ObjectMention[] = [],
+): World {
+  const files = {
+    ...Object.fromEntries(
+      stayingMasters(change).map((name) => {
+        const facts = world.hosts[name];
+        return [name, isReachable(facts) ? Object.values(facts.files) : []];
+      }),
+    ),
+    ...Object.fromEntries(
+      Object.entries(world.balancers).map(([name, facts]) => [name, isReachable(facts) ? facts.config.files : []]),
+    ),
+    ...Object.fromEntries(
+      Object.entries(world.nodes).map(([name, facts]) => [
+        name,
+        isReachable(facts) && facts.flanneldFile ? [facts.flanneldFile] : [],
+      ]),
+    ),
+  };
+  const hosts: Leftovers["hosts"] = Object.fromEntries(
+    Object.entries(files).map(([name, some]) => [
+      name,
+      {
+        ...none,
+        named: [
+          ...leavingPatterns(world, change).flatMap(({ name: leaving, words }) =>
+            some.flatMap(({ path, text }): FileMention[] => {
+              const lines = linesNaming(text, words.whole);
+              return lines.length === 0 ? [] : [{ leaving, path, lines }];
+            }),
+          ),
+          ...(more[name] ?? []),
+        ],
+      },
+    ]),
+  );
+  return { ...world, leftovers: { hosts, cluster: { named: objects, unknown: [] } } };
+}
+
+const object = (kind: string, namespace: string, name: string, key: string): ObjectMention => ({
+  leaving: m3,
+  kind,
+  namespace,
+  name,
+  key,
+});
+const findingsBrief = ({ on, what, lines, outcome }: Finding): string =>
+  `${on.split(".")[0] ?? ""} ${what}${lines.length === 0 ? "" : `:${lines.join()}`} → ${isLeftToPeople(outcome) ? "left" : outcome.fixedBy}`;
+const leftOf = (found: readonly Finding[], what: string): string => {
+  const finding = found.find((finding) => finding.what === what && isLeftToPeople(finding.outcome));
+  return finding !== undefined && isLeftToPeople(finding.outcome)
+    ? finding.outcome.left
+    : assert.fail(`nothing is left in ${what}`);
+};
+
+describe("a name of the API that DNS has several masters for", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const messageFrom = (...addresses: readonly string[]) => {
+    const api = [{ name: "api.example.com", addresses }];
+    const hosts = { [m0]: { ...none, api }, [node0]: { ...none, api } };
+    return judge({ ...world, leftovers: { hosts, cluster: { named: [], unknown: [] } } }, change, mastersOf(4));
+  };
+  it("the leaving one is to be taken out of it, by a person", () => {
+    const { refusals, left = [] } = messageFrom("192.168.55.8", "192.168.55.12", "192.168.55.21");
+    assert.deepEqual(refusals, []);
+    assert.deepEqual(left, ["the name api.example.com names master-3.example.com on 2 hosts"]);
+  });
+  it("leading to it alone, it would take the API from every kubelet: refused", () =>
+    assert.match(
+      messageFrom("192.168.55.21").refusals.join(),
+      /a kubelet that stays asks a master that leaves: the name api\.example\.com on .*192\.168\.55\.21 alone/,
+    ));
+  it("without it nothing is told", () => assert.deepEqual(messageFrom("192.168.55.8").left, []));
+});
+
+describe("a master that stays as a load balancer", () => {
+  const { world, change: plain } = removalPlanOf(4, [3]);
+  const change: Change = {
+    ...plain,
+    hosts: { ...plain.hosts, [m3]: { ...plain.hosts[m3], sharedBalancer: "declared" } },
+  };
+  const path = "/etc/origin/node/node.kubeconfig";
+  const findingsOf = (facts: Partial<HostLeftovers>): Finding[] =>
+    leftoverFindings(
+      { ...world, leftovers: { hosts: { [node0]: { ...none, ...facts } }, cluster: { named: [], unknown: [] } } },
+      change,
+    ).filter(({ on }) => on === node0);
+
+  for (const host of [m3, "api.example.com"])
+    it(`a kubelet may use ${host} at haproxy's port, but not at the API's`, () => {
+      const askersAt = (port: number) =>
+        findingsOf({
+          kubeconfigs: [{ path, cluster: "c", server: `https://${host}:${port}`, lines: [4] }],
+          named: host === m3 ? [{ leaving: m3, path, lines: [4] }] : [],
+          api: [{ name: host, addresses: ["192.168.55.21"] }],
+        }).map(({ asks }) => asks);
+      assert.deepEqual([askersAt(9443), askersAt(8443)], [[], ["kubelet"]]);
+    });
+
+  it("another mention may be right", () =>
+    assert.match(
+      leftOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
+      /^keep it if it refers to the load balancer/,
+    ));
+});
+
+describe("a healthy cluster that loses master-3", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const objects = [
+    object("Endpoints", "default", "kubernetes", "addresses"),
+    object("ConfigMap", "kube-system", "openshift-master-controllers", "leader"),
+    object("Lease", "kube-system", "kube-controller-manager", "holderIdentity"),
+  ];
+  it("every place is mended by a resource of the chain", () => {
+    const found = leftoverFindings(swept(world, change, {}, objects), change);
+    assert.deepEqual(found.filter(({ outcome }) => isLeftToPeople(outcome)).map(findingsBrief), []);
+    const messages = found.map(findingsBrief);
+    for (const line of [
+      "lb-0 /etc/haproxy/haproxy.cfg:26 → LoadBalancerPool",
+      "master-0 /etc/etcd/etcd.conf:10 → EtcdMembership",
+      "master-1 /etc/origin/master/master-config.yaml:10 → MasterConfig",
+      "master-2 /etc/origin/master/master.env:3 → MasterConfig",
+      "node-0 /etc/sysconfig/flanneld:2 → FlannelNetwork",
+      "the cluster Endpoints default/kubernetes (addresses) → ServiceEndpoints",
+      "the cluster Lease kube-system/kube-controller-manager (holderIdentity) → Controllers",
+      "the cluster ConfigMap kube-system/openshift-master-controllers (leader) → Controllers",
+      `the cluster Node ${m3} → NodeRemoval`,
+    ])
+      assert.ok(messages.includes(line), `${line}\nis not among\n${messages.join("\n")}`);
+  });
+  it("a kubelet that stays and asks a master that leaves is refused, with file, line and remedy", () => {
+    const kubelet = [{ leaving: m3, path: "/etc/origin/node/node.kubeconfig", lines: [5] }];
+    const more = { [master(0)]: kubelet, "node-0.example.com": kubelet };
+    const { refusals } = judge(swept(world, change, more, objects), change, mastersOf(4));
+    assert.equal(refusals.length, 1, refusals.join("\n"));
+    assert.match(
+      refusals[0] ?? "",
+      /^a kubelet that stays asks a master that leaves: \/etc\/origin\/node\/node\.kubeconfig:5 on master-0.*, node-0.*: .*oc config set-cluster/,
+    );
+  });
+  it("Preflight tells by whom, in one note, and nothing else", () => {
+    const { notes, refusals } = judge(swept(world, change, {}, objects), change, mastersOf(4));
+    assert.deepEqual(refusals, []);
+    const lines = notes.filter((note) => /named|looked/.test(note));
+    assert.equal(lines.length, 1, lines.join("\n"));
+    assert.match(
+      lines[0] ?? "",
+      /^master-3\.example\.com is named by what this change mends: EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\); .*; NodeRemoval \(Node master-3/,
+    );
+  });
+  it("without a search for leftovers, or when nobody leaves, nothing is told", () => {
+    assert.deepEqual(leftoverFindings(world, change), []);
+    const adopted = removalPlanOf(4, []);
+    const quiet = judge(swept(adopted.world, adopted.change), adopted.change, mastersOf(4));
+    assert.deepEqual(
+      quiet.notes.filter((note) => /named|looked/.test(note)),
+      [],
+    );
+  });
+  it("a retired host that is visited no more is not looked for", () => {
+    const wanted = withLeaving(change, { ...leavingHosts(change), ...asMasters({ "old.example.com": "10.0.0.9" }) });
+    assert.deepEqual(
+      leavingPatterns(world, wanted).map(({ name }) => name),
+      [m3],
+    );
+  });
+});
+
+describe("a line that no edit takes out is left", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  it("in a file that a resource edits: that line, and only that", () => {
+    const state = withFile(world, m1, "masterConfig", (text) => `${text}masterPublicURL: https://${m3}:8443\n`);
+    const found = leftoverFindings(swept(state, change), change).filter(
+      ({ on, what }) => on === m1 && what.endsWith("config.yaml"),
+    );
+    assert.deepEqual(found.map(findingsBrief), [
+      "master-1 /etc/origin/master/master-config.yaml:10 → MasterConfig",
+      "master-1 /etc/origin/master/master-config.yaml:19 → left",
+    ]);
+    assert.match(
+      leftOf(found, "/etc/origin/master/master-config.yaml"),
+      /^MasterConfig changes etcdClientInfo.urls, .* https:\/\/lb-0\.example\.com:8443\), then `master-restart api`/,
+    );
+  });
+  it("a line from which only a part is taken", () => {
+    // the proxy's own setting holds the name in a form that NO_PROXY is not edited for
+    const state = withFile(world, m1, "masterEnv", (text) => swap(text, `${m3},`, `${m3},http://192.168.55.21:1,`));
+    const found = leftoverFindings(swept(state, change), change).filter(
+      ({ on, what }) => on === m1 && what.endsWith("master.env"),
+    );
+    assert.deepEqual(found.map(findingsBrief), ["master-1 /etc/origin/master/master.env:3 → left"]);
+  });
+  it("the same address twice, of which one goes", () => {
+    const found = leftoverFindings(
+      swept(
+        withMasterConfig(world, lb0, (text) =>
+          swap(text, "    stats uri /", "    stats uri /\n    http-request deny if { src 192.168.55.21 }"),
+        ),
+        change,
+      ),
+      change,
+    ).filter(({ on }) => on === lb0);
+    assert.deepEqual(found.map(findingsBrief), [
+      "lb-0 /etc/haproxy/haproxy.cfg:27 → LoadBalancerPool",
+      "lb-0 /etc/haproxy/haproxy.cfg:14 → left",
+    ]);
+  });
+  it("a file of haproxy's folder that it does not read", () => {
+    const found = leftoverFindings(
+      swept(world, change, { [lb0]: [{ leaving: m3, path: "/etc/haproxy/old.cfg", lines: [3] }] }),
+      change,
+    );
+    assert.match(leftOf(found, "/etc/haproxy/old.cfg"), /^LoadBalancerPool takes out server lines/);
+  });
+  it("a resource that cannot plan mends nothing", () => {
+    const state = swept(world, change);
+    const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change);
+    assert.ok(!found.some(({ outcome }) => !isLeftToPeople(outcome) && outcome.fixedBy === "MasterConfig"));
+    assert.match(leftOf(found, "/etc/origin/master/master.env"), /^MasterConfig changes/);
+  });
+  it("objects of the cluster that only an administrator can mend", () => {
+    const found = leftoverFindings(
+      swept(world, change, {}, [
+        object("DaemonSet", "kube-service-catalog", "apiserver", "args"),
+        object("ConfigMap", "kube-system", "calico-config", "etcd_endpoints"),
+        object("Endpoints", "kube-system", "etcd", "addresses"),
+      ]),
+      change,
+    );
+    assert.match(
+      leftOf(found, "DaemonSet kube-service-catalog/apiserver (args)"),
+      /^`oc edit daemonset apiserver -n kube-service-catalog`: .*--etcd-servers/,
+    );
+    assert.match(
+      leftOf(found, "ConfigMap kube-system/calico-config (etcd_endpoints)"),
+      /^`oc edit configmap calico-config -n kube-system`: .* etcd_endpoints/,
+    );
+    assert.match(leftOf(found, "Endpoints kube-system/etcd (addresses)"), /`oc edit endpoints etcd -n kube-system`$/);
+  });
+  it("where people log in, and what watches etcd: with the commands", () => {
+    const found = leftoverFindings(
+      swept(world, change, {}, [
+        object("ConfigMap", "openshift-web-console", "webconsole-config", "webconsole-config.yaml"),
+        object("ConfigMap", "openshift-console", "console-config", "console-config.yaml"),
+        object("ConfigMap", "openshift-monitoring", "cluster-monitoring-config", "config.yaml"),
+        object("OAuthClient", "", "openshift-web-console", "redirectURIs"),
+        object("DeploymentConfig", "default", "registry-console", "OPENSHIFT_OAUTH_PROVIDER_URL"),
+      ]),
+      change,
+    );
+    const table: [string, RegExp][] = [
+      [
+        "ConfigMap openshift-web-console/webconsole-config (webconsole-config.yaml)",
+        /^`oc edit configmap webconsole-config -n openshift-web-console`: .*masterPublicURL.*nobody can log in.*`oc delete pods --all -n openshift-web-console`/,
+      ],
+      [
+        "ConfigMap openshift-console/console-config (console-config.yaml)",
+        /^`oc edit configmap console-config -n openshift-console`: .*`oc delete pods --all -n openshift-console`/,
+      ],
+      [
+        "ConfigMap openshift-monitoring/cluster-monitoring-config (config.yaml)",
+        /^`oc edit configmap cluster-monitoring-config -n openshift-monitoring`: .*etcd\.targets\.ips/,
+      ],
+      [
+        "OAuthClient openshift-web-console (redirectURIs)",
+        /^`oc edit oauthclient openshift-web-console`: .*redirectURIs/,
+      ],
+      [
+        "DeploymentConfig default/registry-console (OPENSHIFT_OAUTH_PROVIDER_URL)",
+        /^`oc set env deploymentconfig\/registry-console -n default 'OPENSHIFT_OAUTH_PROVIDER_URL=<URL>'`, where <URL> is /,
+      ],
+    ];
+    for (const [what, advice] of table) assert.match(leftOf(found, what), advice);
+  });
+  it("what the chain mended is gone from the plans: what still names it then is left", () => {
+    const three = removalPlanOf(3, []).world;
+    const state = swept(
+      { ...three, hosts: { ...three.hosts, [m3]: removalPlanOf(4, [3]).world.hosts[m3] ?? assert.fail() } },
+      change,
+      {},
+      [
+        object("Endpoints", "default", "kubernetes", "addresses"),
+        object("Lease", "kube-system", "kube-controller-manager", "holderIdentity"),
+      ],
+    );
+    const off = { ...state, hosts: { ...state.hosts, [m3]: { unreachable: "off" } } };
+    const acknowledged = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${m3}`] } };
+    const found = leftoverFindings(off, acknowledged);
+    assert.deepEqual(found.map(findingsBrief), [
+      "the cluster Endpoints default/kubernetes (addresses) → left",
+      "the cluster Lease kube-system/kube-controller-manager (holderIdentity) → left",
+    ]);
+  });
+});
+
+describe("advice", () => {
+  const api = { url: "https://lb:8443", gap: "" };
+  const advice = (path: string) => adviceFor({ path, leaving: m3, api, unit: "origin-node" });
+  const table: [string, RegExp][] = [
+    ["/etc/hosts", /^delete the line/],
+    [
+      "/root/.kube/config",
+      /`KUBECONFIG=\/root\/\.kube\/config oc config set-cluster '<its name>' --server=https:\/\/lb:8443` there$/,
+    ],
+    ["/etc/origin/master/admin.kubeconfig", /KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig .*` there$/],
+    ["/etc/origin/master/openshift-master.kubeconfig", /`master-restart controllers`, one master at a time/],
+    ["/etc/origin/node/node.kubeconfig", /restart origin-node`/],
+    ["/etc/origin/node/bootstrap.kubeconfig", /restart origin-node`/],
+    ["/etc/origin/node/pods/etcd.yaml", /^edit the manifest/],
+    ["/etc/origin/node/node-config.yaml", /-n openshift-node/],
+    ["/etc/origin/node/node-dnsmasq.conf", /restart dnsmasq/],
+    ["/etc/dnsmasq.d/origin-dns.conf", /restart dnsmasq/],
+    ["/etc/resolv.conf", /name servers/],
+    ["/etc/keepalived/keepalived.conf", /unicast_peer/],
+    ["/etc/ansible/hosts", /not the inventory/],
+    ["/etc/cni/net.d/10-calico.conflist", /calico-config/],
+    ["/etc/calico/calicoctl.cfg", /etcdEndpoints/],
+    ["/etc/haproxy/conf.d/a", /haproxy -c/],
+    ["/etc/systemd/system/haproxy.service.d/lab.conf", /daemon-reload/],
+    ["/etc/sysconfig/docker", /NO_PROXY/],
+    ["/etc/sysconfig/atomic-openshift-node", /next starts/],
+    ["/etc/cron.d/x", /job/],
+  ];
+  for (const [path, wanted] of table) it(path, () => assert.match(advice(path), wanted));
+  it("every place has one of its own", () => {
+    for (const glob of knownGlobs) assert.notEqual(advice(glob.replaceAll("*", "x")), "change that line by hand", glob);
+  });
+});
+
+describe("telling", () => {
+  const left = (on: string, what: string, ...lines: number[]): Finding => ({
+    leaving: m3,
+    on,
+    what,
+    lines,
+    outcome: { left: "mend it" },
+  });
+  const words = (some: Finding[]) => findingsInWords(some, (outcome) => (isLeftToPeople(outcome) ? outcome.left : ""));
+  it("one place on several hosts is one sentence", () =>
+    assert.deepEqual(
+      words([
+        left(m0, "/etc/hosts", 7),
+        left(m1, "/etc/hosts", 7),
+        left(m2, "/etc/hosts", 8),
+        left("the cluster", "Node x"),
+      ]),
+      [`/etc/hosts:7 on ${m0}, ${m1}: mend it`, `/etc/hosts:8 on ${m2}: mend it`, "Node x: mend it"],
+    ));
+  it("many hosts, lines and places are counted", () => {
+    const many = Array.from({ length: 200 }, (_, n) => left(`h${n}`, "/etc/hosts", 1, 2, 3, 4, 5, 6, 7));
+    assert.deepEqual(words(many), [
+      "/etc/hosts:1, 2, 3, 4, 5 and 2 more on h0, h1, h2, h3, h4, h5 and 194 more: mend it",
+    ]);
+    const places = Array.from({ length: 30 }, (_, n) => left(m0, `/etc/cron.d/${n}`, 1));
+    assert.deepEqual([words(places).length, words(places).at(-1)], [21, "10 more places"]);
+  });
+  it("hosts that could not be looked at are named, and so is what was not told", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const state: World = {
+      ...world,
+      leftovers: {
+        hosts: {
+          [m0]: { ...none, cut: "15 s were over" },
+          [lb0]: { ...none, unread: ["/etc/x is larger than 4 MiB"] },
+          [node0]: { unreachable: "no route" },
+        },
+        cluster: { named: [], unknown: ["leases -n kube-system: EOF"] },
+      },
+    };
+    const expected = [
+      `${m0}, of which only a part was told (15 s were over)`,
+      `${lb0}: /etc/x is larger than 4 MiB`,
+      `${node0} (no route)`,
+      "the cluster: leases -n kube-system: EOF",
+    ];
+    assert.deepEqual(unsearchedPlaces(state), expected);
+    assert.ok(
+      judge(state, change, mastersOf(4)).notes.includes(
+        `not looked at for who names the leaving hosts: ${expected.join("; ")}`,
+      ),
+    );
+    assert.deepEqual(unsearchedPlaces({ ...state, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
+      "the cluster's objects (no master)",
+    ]);
+  });
+});
+
+describe("the report's plan", () => {
+  const { world, change } = removalPlanOf(5, [2, 3]);
+  it("one step for each host that leaves, with what names that one", () => {
+    const more = { [m0]: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] };
+    const steps = planReport(withBalancer(swept(world, change, more), lb0, {}), change);
+    assert.deepEqual(
+      steps.map(({ do: what, host }) => `${what} ${host}`),
+      [`report ${m2}`, `report ${m3}`],
+    );
+    for (const step of steps) {
+      assert.ok(
+        step.do === "report" && step.findings.length > 0 && step.findings.every(({ leaving }) => leaving === step.host),
+      );
+      assert.match(step.title, /which credentials are on it; nothing is changed$/);
+      assert.equal("gone" in step && step.gone, undefined);
+    }
+  });
+  it("one that is gone is not looked at", () => {
+    const [step] = planReport(unreachable(world, m2), change);
+    assert.match(step?.title ?? "", /what must be assumed to be on it/);
+    assert.ok(step?.do === "report" && step.gone?.includes("Timed out"));
+  });
+  it("nobody leaves: nothing", () => assert.deepEqual(planReport(world, removalPlanOf(5, []).change), []));
+});

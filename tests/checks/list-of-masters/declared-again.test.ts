@@ -1,0 +1,63 @@
+/** The line of a retired master is put back with another address: one reason, whatever the host shows. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
+import { storedLedger } from "../../../providers/engine/lifecycle/resource-ledger.ts";
+import type { World } from "../../../providers/engine/model/world.ts";
+import { preflight } from "../../../providers/resources/preflight/resource.ts";
+import { inTexts } from "../../support/preflight.ts";
+import {
+  changeWithout,
+  healthyWorld,
+  master,
+  mastersOf,
+  memberIdOf,
+  probedAt,
+  unreachable,
+  withEtcd,
+  withMaster,
+} from "../../support/world.ts";
+
+const m3 = master(3);
+const change = changeWithout(4, []);
+const four = healthyWorld(4);
+/** Three masters that work, and one that etcd has no more. */
+const withoutFourthMember = withEtcd(four, ({ members }) => ({
+  members: members.filter(({ id }) => id !== memberIdOf(3)),
+}));
+const formerAddress = "192.168.55.99";
+const decided = (known: object): Decision => ({
+  ...noDecision,
+  stored: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
+});
+const judged = (world: World, known: object) =>
+  inTexts(preflight.judge(world, change, mastersOf(3), decided(known))).refusals;
+
+const noEtcdThere = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+const worlds: [string, World][] = [
+  [
+    "it is as its retirement left it",
+    withMaster(withoutFourthMember, m3, { ...noEtcdThere, pods: [], disabledPods: ["apiserver.yaml"], listeners: [] }),
+  ],
+  [
+    "it was dead and woke up: its API and controllers work, its etcd was told to go",
+    withMaster(withoutFourthMember, m3, noEtcdThere),
+  ],
+  ["it is off", unreachable(withoutFourthMember, m3)],
+];
+
+describe("the line of a retired master is put back with another address", () => {
+  for (const [what, world] of worlds)
+    it(what, () =>
+      assert.deepEqual(judged(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
+        `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
+      ]),
+    );
+  it("an earlier release retired it, and kept no time", () =>
+    assert.match(
+      judged(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
+      /^master-3\S+ was retired earlier at 192\.168\.55\.99, /,
+    ));
+  it("it was set up anew, and is a member of etcd: it is taken as a new one", () =>
+    assert.deepEqual(judged(four, {}), []));
+});

@@ -1,0 +1,78 @@
+/** A state that is older than the retirement of master-3: it lists four, of which three are declared. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planStaticPods } from "../../../providers/actions/static-pods/plan.ts";
+import { clusterPlans } from "../../../providers/engine/model/planner.ts";
+import type { World } from "../../../providers/engine/model/world.ts";
+import { planControllers } from "../../../providers/resources/controllers/plan.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import {
+  changeWithout,
+  healthyWorld,
+  inventoryOfFile,
+  inventoryText,
+  master,
+  mastersOf,
+  unreachable,
+} from "../../support/world.ts";
+
+const m3 = master(3);
+const four = mastersOf(4);
+const change = changeWithout(4, [3]);
+const host = healthyWorld(4).hosts[m3] ?? assert.fail();
+/** Nothing names it any more; what is on the host itself is off, and it answers. */
+const retiredWorld: World = {
+  ...healthyWorld(3),
+  hosts: {
+    ...healthyWorld(3).hosts,
+    [m3]: {
+      ...host,
+      pods: [],
+      disabledPods: ["apiserver.yaml", "controller.yaml", "etcd.yaml"],
+      listeners: [],
+      nodeService: undefined,
+      etcd: undefined,
+      etcdSeen: "nothing listens on port 2379",
+    },
+  },
+};
+const namedWorld: World = { ...retiredWorld, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) };
+
+describe("it was retired since", () => {
+  it("and answers: nothing is refused, and nothing is left to do", () => {
+    assert.deepEqual(judge(retiredWorld, change, four).refusals, []);
+    assert.deepEqual(
+      [...clusterPlans(change), planControllers, planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
+      [],
+    );
+  });
+  it("and does not answer: told, for nothing names it", () => {
+    const { refusals, passing, notes } = judge(unreachable(retiredWorld, m3), change, four);
+    assert.deepEqual([refusals, passing], [[], []]);
+    assert.ok(
+      notes.includes(
+        `${m3} leaves, cannot be reached (${m3}: Timed out while waiting for handshake), and nothing in the cluster names it any more: it was retired already, after this state was written`,
+      ),
+      notes.join("\n"),
+    );
+  });
+  it("but something still names it, and it does not answer: refused until that is acknowledged", () => {
+    const { refusals } = judge(unreachable(namedWorld, m3), change, four);
+    assert.match(
+      refusals.join(),
+      /^master-3\.example\.com leaves and cannot be reached .*`host-gone:master-3\.example\.com`/,
+    );
+    assert.equal(refusals.length, 1);
+    const acknowledged = changeWithout(4, [3], [`host-gone:${m3}`]);
+    assert.deepEqual(judge(unreachable(namedWorld, m3), acknowledged, four).refusals, []);
+  });
+  it("and the configuration is as old, and declares it: refused, with what to do", () => {
+    const { refusals } = judge(retiredWorld, changeWithout(4, []), four);
+    assert.ok(
+      refusals.includes(
+        `${m3} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, as its API's manifest is in disabled/ like that of a retired master, delete its line`,
+      ),
+      refusals.join("\n"),
+    );
+  });
+});

@@ -1,0 +1,120 @@
+/** What preview tells of hosts that are gone or have come back, and of the controllers' lease. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { checkControllersLease, checkGoneHosts } from "../../providers/checks/notes.ts";
+import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
+import type { Change, World } from "../../providers/engine/model/world.ts";
+import { judgeInTexts as judge } from "../support/preflight.ts";
+import {
+  archivedAuthorityOf,
+  authorityFactsAt,
+  changeWithout,
+  healthyWorld,
+  master,
+  mastersOf,
+  poweredOff,
+  removalPlanOf,
+  unreachable,
+  withCluster,
+} from "../support/world.ts";
+
+const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/ca/serial"];
+const notesOf = (check: typeof checkGoneHosts, world: World, change: Change, before = mastersOf(4)): string[] => [
+  ...(check(world, change, before).notes ?? []),
+];
+
+describe("a host that is gone", () => {
+  const acknowledged = (n: number) => removalPlanOf(4, [n], [`host-gone:${master(n)}`]).change;
+  const without = (n: number) => poweredOff(healthyWorld(4, [master(n)]), master(n));
+
+  it("one line: all that is skipped on it, and what to do when it comes back", () => {
+    assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
+      "master-3.example.com is gone (master-3.example.com: Timed out while waiting for handshake), as acknowledged, so this is skipped: its backup, its drain, " +
+        "handing over what it holds of the certificate authorities, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
+        "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers as before, " +
+        "with the etcd endpoints of before, and its controllers want their lease. Off the network, first `systemctl disable --now` origin-node or atomic-openshift-node, " +
+        "then move these manifests out of /etc/origin/node/pods (docs/retired-host.md)",
+    ]);
+  });
+  it("an authority that comes from an archive: from which", () => {
+    const archive = archivedAuthorityOf([authorityFactsAt(serialPath, "1F"), authorityFactsAt(etcdPath, "0A")]);
+    const [note = ""] = notesOf(
+      checkGoneHosts,
+      { ...without(0), archives: { [master(0)]: [archive] } },
+      acknowledged(0),
+    );
+    for (const what of ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(/etc/etcd/ca\\)"])
+      assert.match(
+        note,
+        new RegExp(`${what} comes from the archive /srv/backups/2026-11-20\\.tar\\.gz of 2026-11-20T10:00:00\\.000Z`),
+      );
+  });
+  it("one line for each", () => {
+    const { change } = removalPlanOf(
+      5,
+      [3, 4],
+      [3, 4].map((n) => `host-gone:${master(n)}`),
+    );
+    const world = unreachable(unreachable(healthyWorld(5, leavingHostNames(change)), master(3)), master(4));
+    assert.deepEqual(
+      notesOf(checkGoneHosts, world, change).map((note) => note.split(" ")[0]),
+      [master(3), master(4)],
+    );
+  });
+  it("data that would be renamed is named too", () => {
+    const change = acknowledged(3);
+    const purging = { ...change, settings: { ...change.settings, etcd: { hosts: {}, purge: true } } };
+    assert.match(
+      notesOf(checkGoneHosts, without(3), purging)[0] ?? "",
+      /, renaming \/var\/lib\/etcd\/member, stopping/,
+    );
+  });
+  it("none where it is not acknowledged, or answers after all", () => {
+    assert.deepEqual(notesOf(checkGoneHosts, without(3), removalPlanOf(4, [3]).change), []);
+    assert.deepEqual(notesOf(checkGoneHosts, healthyWorld(4, [master(3)]), acknowledged(3)), []);
+  });
+  it("it is part of the judgement, which refuses nothing for it", () => {
+    const { refusals, passing, notes } = judge(without(3), acknowledged(3), mastersOf(4));
+    assert.deepEqual([refusals, passing], [[], []]);
+    assert.equal(notes.filter((note) => note.startsWith(`${master(3)} is gone (`)).length, 1);
+  });
+});
+
+describe("the controllers' lease", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const heldBy = (holder: string, of = world, scheduler = holder) => {
+    const controllers = { "openshift-master-controllers": holder, "kube-scheduler": scheduler };
+    return notesOf(checkControllersLease, withCluster(of, { controllers: holder === "" ? {} : controllers }), change);
+  };
+
+  it("its holder stays", () =>
+    assert.deepEqual(heldBy(master(1)), ["the controllers' lease is held by master-1.example.com, which stays"]));
+  it("two hold them, and both stay; or one leaves", () => {
+    assert.match(heldBy(master(1), world, master(0))[0] ?? "", /by master-1\S+ and master-0\S+, which stay$/);
+    assert.match(heldBy(master(1), world, master(3))[0] ?? "", /by master-3\S+, which leaves: /);
+  });
+  for (const called of [master(3), "master-3"])
+    it(`its holder leaves: ${called}`, () =>
+      assert.deepEqual(heldBy(called), [
+        "the controllers' lease is held by master-3.example.com, which leaves: once its controllers are off, another master must hold it before the next step",
+      ]));
+  it("a name that only begins alike is another's", () =>
+    assert.match(heldBy("master")[0] ?? "", /by master, which stays$/));
+  it("its holder leaves and is gone", () =>
+    assert.match(
+      heldBy(master(3), unreachable(world, master(3)))[0] ?? "",
+      /cannot be asked: another takes it when it has run out$/,
+    ));
+  it("nobody is named, or nobody can be asked: that is said", () => {
+    assert.match(
+      heldBy("")[0] ?? "",
+      /^who holds the controllers' lease cannot be told \(no object of the cluster names a holder\): /,
+    );
+    const silent: World = { ...world, cluster: { unreachable: "connection\x1b refused" } };
+    assert.match(
+      notesOf(checkControllersLease, silent, change)[0] ?? "",
+      /cannot be told \(connection\\x1b refused\): /,
+    );
+  });
+  it("nobody leaves: no word", () => assert.deepEqual(notesOf(checkControllersLease, world, changeWithout(4, [])), []));
+});

@@ -1,0 +1,140 @@
+/** One broken thing is one reason, with what it does to everything around it. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isReachable } from "../../providers/cluster/host/facts.ts";
+import { allWithRole } from "../../providers/engine/model/change-hosts.ts";
+import type { World } from "../../providers/engine/model/world.ts";
+import { judgeInTexts as judge } from "../support/preflight.ts";
+import {
+  master,
+  masterAddress,
+  memberIdOf,
+  removalPlanOf,
+  unreachable,
+  withBalancer,
+  withCluster,
+  withEtcd,
+  withMaster,
+} from "../support/world.ts";
+
+const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
+const counts = ["below-three-masters", "even-members"];
+const notReady = { ready: false, asked: "/healthz/ready", seen: "HTTP 500" };
+
+/** The pools have that master DOWN, and the kubernetes service has it no more. */
+const withoutApi = (world: World, n: number): World =>
+  [lb0, lb1].reduce(
+    (now, name) =>
+      withBalancer(now, name, ({ stats }) => ({
+        stats: (stats ?? []).map((row) => (row.server === `master${n}` ? { ...row, status: "DOWN" } : row)),
+      })),
+    withCluster(world, ({ endpoints }) => ({
+      endpoints: { ...endpoints, addresses: endpoints.addresses.filter((address) => address !== masterAddress(n)) },
+    })),
+  );
+/** All members were asked, and these did not answer. */
+function surveyed(world: World, dead: readonly number[]): World {
+  const members = Object.keys(world.hosts).map((name, n) => {
+    const first = world.hosts[master(0)];
+    const status = isReachable(first) ? first.etcd?.status : undefined;
+    const answer = dead.includes(n) || status === undefined ? undefined : { ...status, memberId: memberIdOf(n) };
+    const asked = { id: memberIdOf(n), url: `https://${masterAddress(n)}:2379`, hash: "none" as const };
+    return [name, { ...asked, status: answer, seen: answer ? "" : "connection refused" }] as const;
+  });
+  return { ...world, survey: { through: master(0), looks: 1, revision: "900", members: Object.fromEntries(members) } };
+}
+
+const noEtcd = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+const causes: [what: string, broken: (world: World) => World, reason: RegExp][] = [
+  [
+    "a member of etcd that is not healthy",
+    (world) => surveyed(withEtcd(world, { healthy: false, detail: "refused" }, master(1)), [1]),
+    /^the etcd member on master-1.* must run a healthy member; repair it first, or retire master-1\.example\.com instead/,
+  ],
+  [
+    "a member of etcd that is stopped",
+    (world) => surveyed(withMaster(world, master(1), noEtcd), [1]),
+    /^etcd on master-1\.example\.com cannot be asked .*; repair it first, or retire master-1\.example\.com instead/,
+  ],
+  [
+    "a master whose containers are all stopped",
+    (world) => withoutApi(surveyed(withMaster(world, master(1), { ...noEtcd, readiness: notReady }), [1]), 1),
+    /^etcd on master-1.*; its API is not ready either \(\/healthz\/ready: HTTP 500\): every master/,
+  ],
+  [
+    "a dead master",
+    (world) => unreachable(withoutApi(surveyed(world, [1]), 1), master(1)),
+    /^master-1.* cannot be reached, .*lost for good, retire master-1\.example\.com instead, which asks for .*`host-gone:master-1/,
+  ],
+  [
+    "an API that is not ready",
+    (world) => withoutApi(withMaster(world, master(1), { readiness: notReady }), 1),
+    /^the API of master-1\.example\.com is not ready/,
+  ],
+  [
+    "a member that never started",
+    (world) =>
+      surveyed(
+        withEtcd(withMaster(world, master(1), noEtcd), ({ members }) => ({
+          members: members.map((member) => (member.id === memberIdOf(1) ? { ...member, started: false } : member)),
+        })),
+        [1],
+      ),
+    /^the etcd member 91bc3c398fb3c146 of master-1\.example\.com has never started/,
+  ],
+  [
+    "etcd as a whole",
+    (world) => {
+      const silent = [lb0, lb1].reduce((now, name) => withBalancer(now, name, { through: notReady }), world);
+      const off = { ...noEtcd, readiness: notReady };
+      const stopped = Object.keys(world.hosts).reduce(
+        (now, name, n) => withoutApi(withMaster(now, name, off), n),
+        silent,
+      );
+      return { ...stopped, cluster: { unreachable: "no API answers" } };
+    },
+    /^no master that stays could say who the etcd members are, .*: repair etcd first/,
+  ],
+  ["a load balancer that cannot be reached", (world) => unreachable(world, lb0), /^the load balancer lb-0/],
+  [
+    "a haproxy that is stopped",
+    (world) => withBalancer(world, lb0, { active: false, listening: false, through: notReady }),
+    /^lb-0\.example\.com: the service is not running/,
+  ],
+  [
+    "a load balancer through which nobody answers",
+    (world) => withBalancer(world, lb0, { through: notReady }),
+    /^lb-0\.example\.com: the API does not answer through it/,
+  ],
+];
+
+describe("one cause is one reason", () => {
+  for (const [what, broken, reason] of causes)
+    for (const [count, acknowledge] of [
+      [4, []],
+      [3, counts],
+    ] as const)
+      it(`${what}, of ${count} masters`, () => {
+        const { world, change } = removalPlanOf(count, [count - 1], acknowledge);
+        const { refusals, passing } = judge(broken(world), change, allWithRole(change, "master"));
+        const messages = [...refusals, ...passing];
+        assert.equal(messages.length, 1, messages.join("\n"));
+        assert.match(messages[0] ?? "", reason);
+      });
+
+  it("the broken master itself may be retired", () => {
+    const { world, change } = removalPlanOf(4, [1]);
+    const before = allWithRole(change, "master");
+    const judged = judge(surveyed(withMaster(world, master(1), noEtcd), [1]), change, before);
+    assert.deepEqual([...judged.refusals, ...judged.passing], []);
+  });
+
+  it("which is not offered where etcd has no quorum for it", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const two = [1, 2].reduce((now, n) => withMaster(now, master(n), noEtcd), world);
+    const { refusals } = judge(two, change, allWithRole(change, "master"));
+    assert.equal(refusals.length, 3, refusals.join("\n"));
+    assert.ok(refusals.every((message) => !message.includes("instead")));
+    assert.match(refusals.join("\n"), /^losing quorum: 2 of 4 members healthy, quorum needs 3, so no member can be/m);
+  });
+});

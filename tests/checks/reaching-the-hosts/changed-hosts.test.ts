@@ -1,0 +1,224 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type LastUp, currentIdentities, identitiesToKeep } from "../../../providers/checks/host-identities.ts";
+import { checkChangedHosts } from "../../../providers/checks/reaching-the-hosts/changed-hosts.ts";
+import { isReachable } from "../../../providers/cluster/host/facts.ts";
+import { noDecision } from "../../../providers/engine/ledger/decision.ts";
+import { fieldOf } from "../../../providers/engine/ledger/ledger.ts";
+import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
+import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
+import { preflight } from "../../../providers/resources/preflight/resource.ts";
+import { inTexts, judgeInTexts as judge } from "../../support/preflight.ts";
+import {
+  changeWithout,
+  master,
+  mastersOf,
+  memberIdOf,
+  removalPlanOf,
+  unreachable,
+  withBalancer,
+  withEtcd,
+  withMaster,
+} from "../../support/world.ts";
+
+const [lb0, m3] = ["lb-0.example.com", master(3)];
+const { world, change } = removalPlanOf(4, [3]);
+const same = changeWithout(4, []);
+const memory = (was: RememberedHosts, acknowledged: readonly string[] = []): LastUp => ({ known: was, acknowledged });
+const known = identitiesToKeep(world, same, memory({}));
+const other = "0123456789abcdef0123456789abcdef";
+/** As the cluster of these tests has them all. */
+const node = "1698832800";
+const machineOf = (state: World, n: number): string => {
+  const facts = state.hosts[master(n)];
+  return isReachable(facts) ? facts.identity.machineId : "";
+};
+const reinstalled = (n: number, state = world): World =>
+  withMaster(state, master(n), ({ identity }) => ({ identity: { ...identity, machineId: other } }));
+const replaced = (n: number): World =>
+  withEtcd(world, ({ members }) => ({
+    members: members.map((member) => (member.id === memberIdOf(n) ? { ...member, id: "1122334455667788" } : member)),
+  }));
+const withRisks = (change: Change, ...risks: readonly string[]): Change =>
+  changeWithout(4, isLeaving(m3, change) ? [3] : [], risks);
+const refusals = (state: World, asked: Change, was: RememberedHosts = known) =>
+  judge(state, asked, mastersOf(4), was).refusals;
+
+describe("what is remembered", () => {
+  it("machine ids of masters and load balancers, members and Nodes of masters", () => {
+    assert.deepEqual(known[master(1)], { machine: machineOf(world, 1), member: memberIdOf(1), node });
+    assert.match(known[lb0]?.machine ?? "", /^[0-9a-f]{32}$/);
+    assert.deepEqual(Object.keys(known).length, 6);
+  });
+  it("one that cannot be asked keeps what it was, and so does one that left", () => {
+    const state = unreachable(world, master(2));
+    assert.deepEqual(identitiesToKeep(state, same, memory(known))[master(2)], known[master(2)]);
+    assert.deepEqual(
+      identitiesToKeep(removalPlanOf(3, []).world, changeWithout(3, []), memory(known))[master(3)],
+      known[master(3)],
+    );
+  });
+  it("another one is not taken over, until it is acknowledged", () => {
+    assert.deepEqual(identitiesToKeep(reinstalled(1), same, memory(known)), known);
+    const risk = withRisks(same, `machine-changed:${master(1)}`);
+    assert.deepEqual(identitiesToKeep(reinstalled(1), risk, memory(known))[master(1)], {
+      machine: other,
+      member: memberIdOf(1),
+      node,
+    });
+  });
+  it("a text that is no id is never taken up", () => {
+    const state = withMaster(world, master(1), ({ identity }) => ({
+      identity: { ...identity, machineId: "cat: /etc/machine-id: No such file" },
+    }));
+    assert.deepEqual(currentIdentities(state, same)[master(1)], { member: memberIdOf(1), node });
+    assert.deepEqual(refusals(state, change), []);
+  });
+  it("the resource keeps it in the ledger, and judges by it", () => {
+    const ledger = preflight.bind(world, same, noDecision);
+    assert.deepEqual(fieldOf(ledger, "identity"), known);
+    assert.equal(preflight.judge(reinstalled(1), same, mastersOf(4), { ...noDecision, ledger }).refusals.length, 1);
+    assert.deepEqual(preflight.judge(reinstalled(1), same, mastersOf(4), noDecision).refusals, []);
+  });
+});
+
+describe("a load balancer that is no longer declared", () => {
+  const others = <T>(all: Readonly<Record<string, T>>): Record<string, T> =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => name !== lb0));
+  const without = (of: Change): Change => {
+    const loadBalancers = others(of.settings.loadBalancers);
+    return { ...of, settings: { ...of.settings, loadBalancers } };
+  };
+  const balancers = others(world.balancers);
+  const state = { ...world, balancers };
+  it("is refused for a removal: its pools would keep the host", () => {
+    const found = refusals(state, without(change));
+    assert.equal(found.length, 1, found.join("\n"));
+    assert.match(
+      found[0] ?? "",
+      /^the load balancer lb-0\.example\.com is no longer declared, so its pools would keep master-3/,
+    );
+  });
+  it("and forgotten once that is acknowledged, or told as it is", () => {
+    const accepting = without(withRisks(change, `balancer-forgotten:${lb0}`));
+    assert.deepEqual(refusals(state, accepting), []);
+    assert.ok(!(lb0 in identitiesToKeep(state, accepting, memory(known))));
+    assert.deepEqual(refusals(state, without(same)), [], "nobody leaves");
+    const renamed = { ...state, balancers: { ...balancers, "lb-x": world.balancers[lb0] ?? assert.fail() } };
+    assert.deepEqual(refusals(renamed, without(change)), [], "it has another name now");
+  });
+});
+
+describe("a wrong host at a known address", () => {
+  for (const [what, asked] of [
+    ["nobody leaves", same],
+    ["a removal", change],
+  ] as const)
+    it(`another machine is refused: ${what}`, () =>
+      assert.deepEqual(refusals(reinstalled(1), asked), [
+        `master-1.example.com (192.168.55.12) is another machine than at the last \`pulumi up\`: its machine id is ${other}, and was ${machineOf(world, 1)}. ` +
+          "If that address is wrong, correct it; if the host was installed anew, acknowledge `machine-changed:master-1.example.com` until the next `pulumi up` is through",
+      ]));
+  it("the one that leaves, and a load balancer, too", () => {
+    assert.match(
+      refusals(reinstalled(3), change).join(),
+      /^master-3\.example\.com \(192\.168\.55\.21\) is another machine/,
+    );
+    const state = withBalancer(world, lb0, ({ identity }) => ({ identity: { ...identity, machineId: other } }));
+    assert.match(
+      refusals(state, same).join(),
+      /^lb-0\.example\.com is another machine .*`machine-changed:lb-0\.example\.com`/,
+    );
+  });
+  it("acknowledged by its own name, and no other's", () => {
+    assert.deepEqual(refusals(reinstalled(1), withRisks(same, `machine-changed:${master(1)}`)), []);
+    assert.equal(refusals(reinstalled(1), withRisks(same, `machine-changed:${master(2)}`)).length, 1);
+    assert.equal(refusals(reinstalled(1), withRisks(same, `member-changed:${master(1)}`)).length, 1);
+  });
+
+  it("another member is refused for a removal, each on its own", () =>
+    assert.deepEqual(refusals(replaced(1), change), [
+      `the etcd member of master-1.example.com (192.168.55.12) is another than at the last \`pulumi up\`: its id is 1122334455667788, and was ${memberIdOf(1)}. ` +
+        "If nobody replaced it, find out who did; if it was replaced on purpose, acknowledge `member-changed:master-1.example.com` until the next `pulumi up` is through",
+    ]));
+  it("and told when nobody leaves, as often as it is so", () => {
+    const { refusals: none, notes } = judge(replaced(1), same, mastersOf(4), known);
+    assert.deepEqual(none, []);
+    assert.ok(notes.some((note) => /^the etcd member of master-1\.example\.com .* is another/.test(note)));
+    assert.deepEqual(identitiesToKeep(replaced(1), same, memory(known)), known);
+  });
+  it("acknowledged, it is taken up", () => {
+    const risk = withRisks(change, `member-changed:${master(1)}`);
+    assert.deepEqual(refusals(replaced(1), risk), []);
+    assert.equal(identitiesToKeep(replaced(1), risk, memory(known))[master(1)]?.member, "1122334455667788");
+  });
+  it("the ids that all of etcd has anew are all told", () => {
+    const state = withEtcd(world, ({ members }) => ({
+      members: members.map((member) => ({ ...member, id: `a${member.id.slice(1)}` })),
+    }));
+    assert.equal(checkChangedHosts(state, same, memory(known)).notes.length, Object.entries(mastersOf(4)).length);
+  });
+  it("a member that is gone is none that changed: the one that leaves was removed", () => {
+    const state = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
+    assert.deepEqual(checkChangedHosts(state, change, memory(known)), {
+      refusals: [],
+      passing: [],
+      notes: [],
+      left: [],
+    });
+  });
+  it("an acknowledged risk that is met no more is told", () => {
+    const risk = withRisks(same, `machine-changed:${master(1)}`);
+    assert.deepEqual(checkChangedHosts(world, risk, memory(known)).notes, [
+      "`machine-changed:master-1.example.com` is acknowledged and needed no more: take it out of acknowledge",
+    ]);
+    assert.deepEqual(checkChangedHosts(reinstalled(1), risk, memory(known)).notes, []);
+  });
+});
+
+describe("an acknowledgement of the last `up`", () => {
+  const [risk, olds] = [`machine-changed:${master(1)}`, memory(known, [`machine-changed:${master(1)}`])];
+  const messageFrom = (state: World, ...risks: readonly string[]) =>
+    inTexts(checkChangedHosts(state, withRisks(same, ...risks), olds)).refusals;
+
+  it("accepts nothing new: told, with what accepts this one alone", () => {
+    const [refusal = "", ...more] = messageFrom(reinstalled(1), risk);
+    assert.deepEqual(more, []);
+    assert.ok(
+      refusal.endsWith(
+        `if the host was installed anew, \`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${risk}:01234567\``,
+      ),
+      refusal,
+    );
+    assert.deepEqual(identitiesToKeep(reinstalled(1), withRisks(same, risk), olds)[master(1)], known[master(1)]);
+  });
+  it("with an id accepts that one, however often", () => {
+    const accepting = withRisks(same, risk, `${risk}:01234567`);
+    assert.deepEqual(messageFrom(reinstalled(1), risk, `${risk}:01234567`), []);
+    assert.equal(identitiesToKeep(reinstalled(1), accepting, olds)[master(1)]?.machine, other);
+    assert.equal(messageFrom(reinstalled(1), `${risk}:76543210`).length, 1);
+  });
+  it("of one that leaves accepts nothing at all", () => {
+    const asked = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
+    assert.match(
+      inTexts(checkChangedHosts(reinstalled(3), asked, memory(known))).refusals.join(),
+      /^master-3\S+ \(192\.168\.55\.21\) is another machine .* The replacement is not retired instead of the old master\. Put `master-3\S+: \{ address: 192\.168\.55\.21 \}` back .* with `machine-changed:master-3\.example\.com` acknowledged; if it is to go, delete the line again then$/,
+    );
+  });
+  it("of a master that is declared anew is not asked for: what is remembered is of one that left", () => {
+    const before = mastersOf(3);
+    assert.deepEqual(checkChangedHosts(reinstalled(3), same, { ...memory(known), before }).refusals, []);
+    assert.equal(identitiesToKeep(reinstalled(3), same, { ...memory(known), before })[m3]?.machine, other);
+  });
+});
+
+it("a risk of the removal of a master that stays is told: it would be accepted unasked when that leaves", () => {
+  const risks = [`host-gone:${master(1)}`, `host-gone:${m3}`, "even-members"];
+  const { notes } = judge(world, changeWithout(4, [3], risks), mastersOf(4), known);
+  assert.deepEqual(
+    notes.filter((note) => note.includes("acknowledged, and")),
+    [
+      `\`host-gone:${master(1)}\` is acknowledged, and ${master(1)} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`,
+    ],
+  );
+});

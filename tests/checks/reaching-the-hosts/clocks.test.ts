@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import { checkClocks, mostClockDifference } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
+import { type ClockDifference, clockDifference, isReachable } from "../../../providers/cluster/host/facts.ts";
+import type { World } from "../../../providers/engine/model/world.ts";
+import { inTexts, judgeInTexts as judge } from "../../support/preflight.ts";
+import { changeWithout, master, mastersOf, removalPlanOf, withMaster } from "../../support/world.ts";
+
+describe("aheadOf", () => {
+  it("holds the true difference, however long the question took and whenever the host looked", () =>
+    fc.assert(
+      fc.property(
+        fc.integer({ min: -100_000, max: 100_000 }),
+        fc.nat(60_000),
+        fc.nat(60_000),
+        (milliseconds, before, after) => {
+          const looked = 1_800_000_000_500;
+          const time = Math.floor((looked + milliseconds) / 1000);
+          const { least, most } = clockDifference(time, looked - before, looked + after) ?? assert.fail();
+          assert.ok(least <= milliseconds / 1000 && milliseconds / 1000 <= most, `${least} ${most}`);
+        },
+      ),
+    ));
+  it("what the host could not say is not known", () => assert.equal(clockDifference(0, 1, 2), undefined));
+  it("a clock of this machine that was set back meanwhile tells nothing", () =>
+    assert.equal(clockDifference(1_800_000_000, 2000, 1000), undefined));
+});
+
+const { world, change } = removalPlanOf(4, [3]);
+const noRemoval = changeWithout(4, []);
+function set(state: World, hosts: Readonly<Record<number, number | ClockDifference>>): World {
+  return Object.entries(hosts).reduce((world, [n, by]) => {
+    const ahead = typeof by === "number" ? { least: by - 0.5, most: by + 0.5 } : by;
+    return withMaster(world, master(Number(n)), ({ identity }) => ({ identity: { ...identity, ahead } }));
+  }, state);
+}
+const refused = (hosts: Parameters<typeof set>[1]) =>
+  inTexts(checkClocks(set(world, hosts), change, undefined)).refusals ?? [];
+
+describe("clocks of masters", () => {
+  it("ten minutes ahead of this machine's: a removal is refused, and says so once", () => {
+    const found = judge(set(world, { 0: 0, 1: 600, 2: 1, 3: 0 }), change, mastersOf(4));
+    assert.deepEqual(found.refusals, [
+      "the clock of master-1.example.com is 10 minutes ahead of this machine's; set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it",
+    ]);
+  });
+  it("ten minutes behind, of the one that leaves", () =>
+    assert.match(refused({ 0: 0, 3: -600 }).join(), /^the clock of master-3\.example\.com is 10 minutes behind this/));
+  it("all of them: each is told, for it may be this machine's", () =>
+    assert.equal(refused({ 0: 600, 1: 600, 2: 600, 3: 600 }).length, 4));
+  it("apart from each other, and none from this machine's", () =>
+    assert.match(
+      refused({ 0: -40, 1: 40, 2: 0 }).join(),
+      /^the clock of master-1\.example\.com is 80 s ahead of that of master-0\.example\.com;/,
+    ));
+  it("nobody leaves: a note", () => {
+    const found = checkClocks(set(world, { 1: 600 }), noRemoval, undefined);
+    assert.deepEqual(found, { notes: ["the clock of master-1.example.com is 10 minutes ahead of this machine's"] });
+  });
+  for (const by of [0, 1, mostClockDifference - 1, 1 - mostClockDifference])
+    it(`${by} s: nothing`, () => assert.deepEqual(refused({ 0: by }), []));
+  it("what a slow answer leaves uncertain counts in its favour", () => {
+    assert.deepEqual(refused({ 0: { least: 10, most: 600 }, 1: { least: -600, most: 5 } }), []);
+    assert.equal(refused({ 0: { least: 61, most: 600 } }).length, 1);
+  });
+  it("clocks that nobody compared", () => {
+    assert.deepEqual(refused({}), []);
+    const facts = world.hosts[master(0)];
+    assert.ok(isReachable(facts) && facts.identity.ahead === undefined);
+  });
+});

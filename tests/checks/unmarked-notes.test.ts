@@ -1,0 +1,80 @@
+/** A note without its `#` in etcd.conf, as this program and the real bash read it. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, it } from "node:test";
+import { effectiveAssignment, unmarkedNotes } from "../../providers/formats/shell-assignments.ts";
+import { PlayedHost } from "../support/fake-host.ts";
+import { judgeInTexts } from "../support/preflight.ts";
+import { master, mastersOf, removalPlanOf, withFile } from "../support/world.ts";
+
+const host = new PlayedHost();
+after(() => host.remove());
+async function valueInBash(text: string): Promise<string> {
+  host.file("etcd.conf", text);
+  return (await host.run('. "$HERE/etcd.conf"; printf %s "$KEY"', "bash")).stdout;
+}
+
+for (const note of [
+  "changed by Anna in May",
+  "TODO: check KEY after the move",
+  "KEY was longer before",
+  "was KEY=a,b,c",
+  'Keep "KEY" short; ask Anna & Ben',
+  "=== KEY ===",
+  "[cluster]\r",
+])
+  it(`is passed over: ${note.trim()}`, async () => {
+    const text = `${note}\nKEY=a,b\n${note}\n`;
+    assert.deepEqual([effectiveAssignment(text, "KEY")?.value, await valueInBash(text)], ["a,b", "a,b"]);
+    assert.deepEqual(
+      unmarkedNotes(text),
+      [1, 3].map((line) => ({ line, isHarmless: true })),
+    );
+  });
+
+for (const lines of [
+  "unset KEY",
+  "\\unset KEY",
+  "read KEY first",
+  "note; KEY=c",
+  "note ${KEY:=c}",
+  "KEY = c",
+  "KEY=c for now",
+  "KEY (old)",
+  "don't touch KEY",
+  "do not touch KEY",
+  'forget() { unset "$1"; }\nforget KEY',
+  "set -e\ncheck KEY",
+])
+  it(`is refused: ${JSON.stringify(lines)}`, () =>
+    assert.throws(() => effectiveAssignment(`KEY=a,b\n${lines}\n`, "KEY"), { code: "assignment-not-plain" }));
+
+for (const note of ["changed (Anna)", "don't touch", "do not edit", "ask Anna <anna@example.com>"])
+  it(`stops the shell, and is not called harmless: ${note}`, async () => {
+    const text = `A=a\n${note}\nKEY=a\n`;
+    assert.deepEqual([unmarkedNotes(text), await valueInBash(text)], [[{ line: 2, isHarmless: false }], ""]);
+  });
+
+it("shell code and values over several lines are no notes", () =>
+  assert.deepEqual(unmarkedNotes('# a\n\nexport A="b\nc d"\nif true\nthen\n  B=1\nfi\nC=d,\\\ne\n'), []));
+
+it("the preview names hosts, file and line, and never the text", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const noted = [0, 1, 3].reduce(
+    (now, n) => withFile(now, master(n), "etcdConf", (text) => `${text}\nLABCANARY see ETCD_INITIAL_CLUSTER\n`),
+    world,
+  );
+  const { refusals, notes } = judgeInTexts(noted, change, mastersOf(4));
+  assert.deepEqual(refusals, []);
+  assert.match(notes.join("\n"), /^master-0\S+, master-1\S+: \/etc\/etcd\/etcd\.conf line \d+ is neither .* goes on;/m);
+  assert.doesNotMatch(notes.join("\n"), /LABCANARY/);
+});
+
+it("the rebuild of etcd in docs/restore.md does not run a note", async () => {
+  const page = readFileSync(new URL("../../docs/restore.md", import.meta.url), "utf8");
+  const reader = /^etcd_conf\(\).*/m.exec(page)?.[0].replace("/etc/etcd/", '"$HERE"/') ?? assert.fail();
+  host.fake("restart", "echo restarted");
+  host.file("etcd.conf", 'restart after a change\nA=1\r\nNote: don\'t (ever)\nexport B="x y" # z\n');
+  const answer = await host.run(`set -e\n${reader}\netcd_conf; echo "$A,$B"`, "bash");
+  assert.deepEqual(answer, { code: 0, stdout: "1,x y\n", stderr: "" });
+});

@@ -1,0 +1,224 @@
+/**
+ * Who asks a leaving master and nobody else is refused beforehand, with the command that mends it; looked for by the
+ * real scripts on files as openshift-ansible writes them.
+ */
+import assert from "node:assert/strict";
+import { after, describe, it } from "node:test";
+import { leavingPatterns } from "../../providers/checks/leftovers/findings.ts";
+import {
+  type HostLeftovers,
+  hostLeftovers,
+  hostLeftoversScript,
+} from "../../providers/cluster/leftovers/host-files.ts";
+import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
+import { withLeaving } from "../../providers/engine/model/change-edits.ts";
+import { withSeenNames } from "../../providers/engine/model/host-names.ts";
+import type { World } from "../../providers/engine/model/world.ts";
+import { asMembers } from "../../providers/formats/roles.ts";
+import { checkSettings } from "../../providers/formats/settings.ts";
+import { PlayedHost } from "../support/fake-host.ts";
+import { judgeInTexts as judge } from "../support/preflight.ts";
+import {
+  master,
+  masterAddress,
+  mastersOf,
+  removalPlanOf,
+  unreachable,
+  withFile,
+  withMaster,
+} from "../support/world.ts";
+
+const host = new PlayedHost(["wc", "find"]);
+after(() => host.remove());
+
+const [admin, node, loopback] = [
+  "/etc/origin/master/admin.kubeconfig",
+  "/etc/origin/node/node.kubeconfig",
+  "/etc/origin/master/openshift-master.kubeconfig",
+];
+const noLeftovers: HostLeftovers = { named: [], unread: [], cut: "" };
+const staying = [1, 2, 3].map(master);
+const withLine = (server: string): string => `${server.replaceAll(".", "-")}:8443`;
+
+/** A kubeconfig of these servers; the first is the current context's. */
+const kubeconfig = (...servers: string[]): string => `apiVersion: v1
+clusters:
+${servers.map((server) => `- cluster:\n    certificate-authority-data: LS0t\n    server: https://${server}:8443\n  name: ${withLine(server)}\n`).join("")}contexts:
+${servers.map((server) => `- context:\n    cluster: ${withLine(server)}\n    user: admin\n  name: ${server}\n`).join("")}current-context: ${servers[0] ?? ""}
+`;
+
+let roots = 0;
+/** The judgement of the retirement of the first master, where the hosts `on` have these files. */
+async function judged(
+  files: Readonly<Record<string, string>>,
+  on: readonly string[] = staying,
+  changed: (world: World) => World = (world) => world,
+  acknowledge: readonly string[] = [],
+  { world, change } = removalPlanOf(4, [0], acknowledge),
+) {
+  const known = withSeenNames(world, change);
+  const root = `root-${(roots += 1)}`;
+  for (const [path, text] of Object.entries(files)) host.file(`${root}${path}`, text);
+  const looked = leavingPatterns(world, known);
+  const { stdout } = await host.run(
+    hostLeftoversScript(
+      looked.map(({ words }) => words),
+      host.at(root),
+    ),
+  );
+  const found = hostLeftovers(
+    stdout,
+    looked.map(({ name }) => name),
+  );
+  const hosts = Object.fromEntries(
+    [...staying, "node-0.example.com"].map((name) => [name, on.includes(name) ? found : noLeftovers]),
+  );
+  const seen = changed({ ...world, leftovers: { hosts, cluster: { named: [], unknown: [] } } });
+  return judge(seen, known, mastersOf(4));
+}
+
+const m0 = master(0);
+const all = staying.join(", ");
+
+describe("`oc` of the masters that stay", () => {
+  const copied = { [admin]: kubeconfig(m0) };
+  const wanted =
+    `\`oc\` of a master that stays asks a master that leaves, and this program would lose the cluster half-way: ${admin}:5 on ${all}: ` +
+    `run \`KUBECONFIG=${admin} oc config set-cluster ${withLine(m0)} --server=https://lb-0.example.com:8443\` there`;
+  it("leads to the leaving master, as where the cluster began with that one: refused, with the command", async () =>
+    assert.deepEqual((await judged(copied)).refusals, [wanted]));
+  it("that master is dead already, so the cluster cannot be asked at all: the same reason, and no other", async () => {
+    const dead = (world: World): World => ({ ...unreachable(world, m0), cluster: { unreachable: "no route to host" } });
+    const { refusals, passing } = await judged(copied, staying, dead, [`host-gone:${m0}`]);
+    assert.deepEqual([refusals, passing], [[wanted], []]);
+  });
+  it("names it only as a second cluster, for the public URL: a note", async () => {
+    const { refusals, notes } = await judged({
+      [admin]: kubeconfig("lb-0.example.com", m0),
+      [node]: kubeconfig("lb-0.example.com", m0),
+    });
+    assert.deepEqual(refusals, []);
+    assert.equal(notes.filter((note) => /another cluster in that file .*, which does no harm$/.test(note)).length, 2);
+  });
+  it("a file that is not understood may lead there: refused", async () =>
+    assert.match(
+      (await judged({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
+      /^`oc` of a master .*`KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify` shows it/,
+    ));
+  it("the same file on a host that is no master is nobody's way", async () =>
+    assert.deepEqual((await judged(copied, ["node-0.example.com"])).refusals, []));
+  it("its API and controllers lead there", async () =>
+    assert.match(
+      (await judged({ [loopback]: kubeconfig(m0) })).refusals.join("\n"),
+      /^the API and the controllers of a master that stays ask .*`master-restart controllers`, one master at a time/,
+    ));
+});
+
+describe("a kubelet that stays", () => {
+  const there = { [node]: kubeconfig(m0) };
+  const server = async (changed: (world: World) => World, on: readonly string[] = ["node-0.example.com"]) =>
+    (await judged(there, on, changed)).refusals.map((message) => /--server=('[^']+'|[^`]+)`/.exec(message)?.[1]);
+  const served = (world: World, names: (n: number) => string[]): World =>
+    [1, 2, 3].reduce(
+      (now, n) =>
+        withMaster(now, master(n), { certificates: [{ path: apiCertificatePath, ends: undefined, names: names(n) }] }),
+      world,
+    );
+
+  it("is pointed to a name that the masters' certificates have, and restarted by the unit that runs there", async () =>
+    assert.match(
+      (await judged(there, ["node-0.example.com"])).refusals.join("\n"),
+      /^a kubelet that stays asks a master that leaves: .*:5 on node-0.* --server=https:\/\/lb-0\.example\.com:8443` there, then `systemctl restart origin-node`/,
+    ));
+  it("of OCP, by OCP's unit", async () => {
+    const service = { unit: "atomic-openshift-node", active: true, enabled: true, stale: false };
+    const ocp = (world: World): World =>
+      Object.keys(world.hosts).reduce((now, name) => withMaster(now, name, { nodeService: service }), world);
+    assert.match((await judged(there, staying, ocp)).refusals.join("\n"), /`systemctl restart atomic-openshift-node`/);
+  });
+
+  const named = (url: string) => (world: World) =>
+    staying.reduce(
+      (now, name) =>
+        withFile(now, name, "masterConfig", (text) =>
+          text.replace("oauthConfig:\n", `oauthConfig:\n  masterURL: ${url}\n`),
+        ),
+      world,
+    );
+  const gap = "'https://<name of the API>:8443'";
+  const table: [string, (world: World) => World, string][] = [
+    [
+      "the name and port of the masters' own configuration",
+      (world) => named("https://api.example.com:443")(served(world, () => ["api.example.com", "lb-0.example.com"])),
+      "https://api.example.com:443",
+    ],
+    [
+      "the leaving master is what all certificates have: no guess",
+      (world) => named(`https://${m0}:8443`)(served(world, () => [m0])),
+      gap,
+    ],
+    [
+      "a name that one certificate lacks: no guess",
+      (world) => served(world, (n) => (n === 2 ? [] : ["lb-0.example.com"])),
+      gap,
+    ],
+    [
+      "a load balancer's address that is in them",
+      (world) => served(world, () => ["192.168.55.5"]),
+      "https://192.168.55.5:8443",
+    ],
+    [
+      "a certificate for all names of a domain",
+      (world) => served(world, () => ["*.example.com"]),
+      "https://lb-0.example.com:8443",
+    ],
+    [
+      "a name for which another certificate is shown: no guess",
+      (world) =>
+        staying.reduce(
+          (now, name) =>
+            withFile(
+              now,
+              name,
+              "masterConfig",
+              (text) =>
+                `${text}servingInfo:\n  namedCertificates:\n  - names: [lb-0.example.com]\n    certFile: a.crt\n`,
+            ),
+          world,
+        ),
+      gap,
+    ],
+  ];
+  for (const [name, changed, url] of table) it(name, async () => assert.deepEqual(await server(changed), [url]));
+
+  it("without a proved name the message says how to find one", async () =>
+    assert.match(
+      (await judged(there, ["node-0.example.com"], (world) => served(world, () => []))).refusals.join("\n"),
+      /` there, where <name of the API> is one that .* `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` on master-1\.example\.com lists those, then `systemctl/,
+    ));
+  it("on a master it may ask its own API, whose certificate has its own name", async () =>
+    assert.deepEqual(
+      await server((world) => served(world, (n) => [m0, master(n)]), staying),
+      staying.map((name) => `https://${name}:8443`),
+    ));
+});
+
+it("a master that only leaves etcd may be asked on; what names its etcd is told", async () => {
+  const { world, change } = removalPlanOf(4, []);
+  const settings = checkSettings({
+    ...change.settings,
+    masters: { ...change.settings.masters, [m0]: { address: masterAddress(0), etcd: false } },
+  });
+  const files = {
+    [admin]: kubeconfig(m0),
+    "/etc/hosts": `${masterAddress(0)} ${m0}\n`,
+    "/etc/calico/calicoctl.cfg": `etcdEndpoints: https://${m0}:2379\n`,
+  };
+  const leaves = asMembers({ [m0]: masterAddress(0) });
+  const { refusals, left } = await judged(files, staying, undefined, [], {
+    world,
+    change: withLeaving({ ...change, settings }, leaves),
+  });
+  assert.deepEqual(refusals, []);
+  assert.deepEqual(left, [`/etc/calico/calicoctl.cfg names ${m0} on 3 hosts (line 1)`]);
+});

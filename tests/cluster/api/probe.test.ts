@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { after, it } from "node:test";
+import { leasesProbe } from "../../../providers/cluster/api/probe.ts";
+import { proofProbe } from "../../../providers/cluster/api/progress.ts";
+import { PlayedHost } from "../../support/fake-host.ts";
+
+const host = new PlayedHost(["mkdir", "mktemp"]);
+after(() => host.remove());
+
+/** The calls of an `oc` that caches the list of API groups, as the real one does. */
+async function ocCalls(script: string, group: string): Promise<string> {
+  host.file("calls", "");
+  host.fake(
+    "oc",
+    `echo "$*" >>"$HERE/calls"; cache=$HOME/.kube/cache/discovery/master_8443
+mkdir -p "$cache"; echo '{"groups":[{"name":"${group}"}]}' >"$cache/servergroups.json"`,
+  );
+  await host.run(script);
+  return host.read("calls");
+}
+
+for (const [name, script] of Object.entries({ leases: leasesProbe(), proof: proofProbe() }))
+  it(`the ${name} probe queries Lease objects only if the cluster has that API, which 3.11 lacks`, async () => {
+    assert.match(await ocCalls(script, "coordination.k8s.io"), /get leases -n kube-system/);
+    const calls = await ocCalls(script, "apps");
+    assert.match(calls, /get configmaps,endpoints/);
+    assert.doesNotMatch(calls, /get leases|--raw \/apis$/m);
+  });

@@ -1,0 +1,233 @@
+/** Which credentials the listing finds on a tree of files, and what may be done with each. */
+import assert from "node:assert/strict";
+import { existsSync, linkSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { shredCommands, wipeCommands } from "../../../providers/cluster/credentials/destroy-script.ts";
+import type { CredentialFacts } from "../../../providers/cluster/credentials/facts.ts";
+import {
+  CredentialTree,
+  kubeconfigText,
+  localMounts,
+  otherAuthority,
+  ownAuthority,
+  privateKeyText,
+  stockKubeconfig,
+} from "../../resources/retirement-report/credential-tree.ts";
+import { real, shells } from "../../support/fake-host.ts";
+
+const passwd = `root:x:0:0:root:/root:/bin/bash
+operator:x:11:0:operator:/root:/sbin/nologin
+nobody:x:99:99:Nobody:/:/sbin/nologin
+rtkit:x:172:172:RealtimeKit:/proc:/sbin/nologin
+ops:x:1000:1000::/home/ops:/bin/bash
+dev:x:1001:1001::/srv/józef's home/:/bin/bash
+`;
+const [ops, dev] = ["/home/ops/.kube/config", "/srv/józef's home/.kube/config"];
+
+let tree: CredentialTree;
+beforeEach(() => (tree = new CredentialTree({ "/etc/passwd": passwd })));
+afterEach(() => tree.remove());
+
+const verdicts = ({ found }: CredentialFacts): Record<string, string> =>
+  Object.fromEntries(found.map(({ path, handling, reason }) => [path, reason ?? handling]));
+const each = (paths: readonly string[], value: string) => Object.fromEntries(paths.map((path) => [path, value]));
+const inMaster = (names: string): string[] => names.split(" ").map((name) => `/etc/origin/master/${name}`);
+
+describe("the fixed list", () => {
+  for (const shell of shells)
+    it(`has what openshift-ansible, editors and earlier runs leave (${shell})`, async () => {
+      const files = [
+        ...inMaster("bootstrap.kubeconfig encryption-config.yaml master-config.yaml.1.2019-01-01@10:00:00~"),
+        ...inMaster("htpasswd~ .master-config.yaml.swp master-config.yaml.before-120000-abcdef"),
+        ...["/etc/etcd/etcd-ca-certificate-backup-1.tgz", "/etc/origin/master-cert-config-backup-1.tgz"],
+      ];
+      const folders = ["/etc/origin/logging", "/etc/etcd/ca.before-120000-abcdef", ...inMaster("named_certificates")];
+      const kubeconfigs = ["/root/.kube/config", ops, `${ops}.bak`, dev];
+      tree.put({
+        ...each(files, "LABCANARY"),
+        ...each(
+          [...folders, "/var/lib/etcd"].map((folder) => `${folder}/its_key`),
+          privateKeyText,
+        ),
+        ...each(kubeconfigs, stockKubeconfig),
+        "/home/ops/.ssh/id_rsa": privateKeyText,
+      });
+      const facts = await tree.list({ shell });
+      assert.deepEqual(verdicts(facts), {
+        ...each([...files, ...folders, ...kubeconfigs], "destroy"),
+        "/home/ops/.ssh/id_rsa": "it may open hosts outside this cluster",
+        "/var/lib/etcd": "wipe",
+      });
+      assert.equal(facts.whole, true);
+    });
+
+  it("has an environment file only if it holds a secret", async () => {
+    tree.put({
+      "/etc/origin/master/master.env": "AWS_SECRET_ACCESS_KEY=\r\nHTTP_PROXY=http://proxy:3128\nNO_PROXY=a:1,b\n",
+      "/etc/sysconfig/origin-node": "#HTTP_PROXY=http://USER:PASSWORD@IPADDR:PORT\nHTTP_PROXY=http://me@proxy:80\n",
+      "/etc/origin/master/master.env.before-1": "AWS_SECRET_ACCESS_KEY=LABCANARY\n",
+      "/etc/sysconfig/atomic-openshift-node": 'export https_proxy="http://me:LABCANARY@proxy:3128"\n',
+      "/etc/sysconfig/docker": "HTTP_PROXY='me:LABCANARY@proxy:3128'\n",
+    });
+    assert.deepEqual(verdicts(await tree.list()), {
+      "/etc/origin/master/master.env.before-1": "destroy",
+      "/etc/sysconfig/atomic-openshift-node": "destroy",
+      "/etc/sysconfig/docker": "the container runtime still needs the file's other settings",
+    });
+  });
+
+  it("has only their own parts for a node and an etcd host", async () => {
+    const [node, etcd] = ["/etc/origin/node/odd_key", "/etc/etcd/odd_key"];
+    tree.put({ [ops]: stockKubeconfig, ...each([node, etcd], privateKeyText) });
+    assert.deepEqual(verdicts(await tree.list({ as: "node" })), each([ops, node], "destroy"));
+    assert.deepEqual(verdicts(await tree.list({ as: "etcd" })), each([etcd], "destroy"));
+  });
+});
+
+describe("a user's kubeconfig", () => {
+  const own = ["internal.example.com", ownAuthority] as const;
+  const data = Buffer.from(ownAuthority).toString("base64");
+  const json = (more: object[]) =>
+    JSON.stringify({ clusters: [{ cluster: { server: "https://a", "certificate-authority-data": data } }, ...more] });
+  const unsure = "it has an entry that may be for another cluster";
+  const cases: readonly (readonly [string, string, string])[] = [
+    ["with CRLF", stockKubeconfig.replaceAll("\n", "\r\n"), "destroy"],
+    ["in JSON", json([]), "destroy"],
+    ["after oc login at the master's own URL", kubeconfigText(["public.example.com"]), "destroy"],
+    ["after oc login at the public URL", kubeconfigText(own, ["console.example.com"]), "destroy"],
+    ["after oc login elsewhere", kubeconfigText(own, ["elsewhere.example.org"]), unsure],
+    ["in JSON, after oc login elsewhere", json([{ cluster: { server: "https://b" } }]), unsure],
+    ["with another CA for its own URL", kubeconfigText(["public.example.com", otherAuthority]), unsure],
+    ["with two clusters", kubeconfigText(own, ["b", otherAuthority]), "it also has entries for another cluster"],
+    [
+      "of another cluster",
+      kubeconfigText(["b", otherAuthority]),
+      "its entries are for another cluster, or for an earlier CA",
+    ],
+    ["that is damaged", "token: x", "its cluster entries could not be read"],
+  ];
+  for (const [what, text, verdict] of cases)
+    it(what, async () => {
+      tree.put({
+        "/etc/origin/master/admin.kubeconfig": stockKubeconfig,
+        "/etc/origin/master/master-config.yaml": "masterPublicURL: https://console.example.com:8443\n",
+        "/root/.kube/config": text,
+      });
+      assert.equal(verdicts(await tree.list())["/root/.kube/config"], verdict);
+    });
+
+  it("is not offered for shredding if it is a link, or behind one", async () => {
+    tree.put({ "/opt/a/config": stockKubeconfig, "/opt/b": stockKubeconfig, [`${ops}.old`]: "", [`${dev}.x`]: "" });
+    linkSync(tree.path("/opt/b"), tree.path(ops));
+    symlinkSync("/opt/b", tree.path(dev));
+    mkdirSync(tree.path("/root"));
+    symlinkSync("../opt/a", tree.path("/root/.kube"));
+    const facts = await tree.list();
+    assert.deepEqual(verdicts(facts), {
+      ...each(["/root/.kube/config", dev], "it is reached through a symbolic link"),
+      [ops]: "it has another hard link, which may be somebody else's file",
+    });
+    assert.deepEqual(shredCommands(facts.found), []);
+  });
+
+  it("is found behind Atomic Host's link from /home", async () => {
+    tree.put({ [`/var${ops}`]: stockKubeconfig });
+    symlinkSync("var/home", tree.path("/home"));
+    assert.deepEqual(verdicts(await tree.list()), { [`/var${ops}`]: "destroy" });
+  });
+
+  it("has a command that does nothing once the file is a link", async () => {
+    tree.put({ [ops]: stockKubeconfig, [dev]: stockKubeconfig, "/opt/a/config": "kept" });
+    const found = (await tree.list()).found.map((item) => ({ ...item, path: tree.path(item.path) }));
+    rmSync(tree.path("/home/ops/.kube"), { recursive: true });
+    symlinkSync(tree.path("/opt/a"), tree.path("/home/ops/.kube"));
+    await tree.run(shredCommands(found).join("\n"));
+    assert.deepEqual([tree.read("root/opt/a/config"), existsSync(tree.path(dev))], ["kept", false]);
+  });
+});
+
+describe("network mounts", () => {
+  for (const shell of shells)
+    it(`are reported, never touched, and get no command (${shell})`, async () => {
+      const mounts = {
+        "/home": "autofs",
+        "/srv/józef's\\040home": "nfs4",
+        "/backup": "nfs",
+        "/etc/origin/master/named_certificates": "fuse.glusterfs",
+        "/etc/origin/logging/shared": "cifs",
+        "/tmp/a/shared": "9p",
+      };
+      const lines = Object.entries(mounts).map(([at, type]) => `server:/x ${at} ${type} rw 0 0\n`);
+      const shared = ["/etc/origin/master/named_certificates", "/etc/origin/logging/shared", "/backup/master-3"];
+      tree.put({
+        "/proc/mounts": `${localMounts}${lines.join("")}systemd-1 /tmp autofs rw 0 0\ntmpfs /tmp tmpfs rw 0 0\n`,
+        ...each([ops, dev], stockKubeconfig),
+        ...each(
+          [...shared, "/tmp/a/shared", "/tmp/a", "/etc/origin/logging"].map((folder) => `${folder}/a.key`),
+          privateKeyText,
+        ),
+      });
+      for (const tool of ["find", "stat", "head", "readlink"])
+        tree.fake(tool, `echo "$*" >>"$HERE/touched"; exec ${real(tool) ?? ""} "$@"`);
+      const facts = await tree.list({ shell });
+      assert.deepEqual(verdicts(facts), {
+        ...each(
+          [...shared, "/home/ops", "/srv/józef's home"],
+          "it is on a network or shared file system, and was not checked",
+        ),
+        "/etc/origin/logging": "destroy",
+        "/tmp/a/a.key": "it is not known what the key opens",
+      });
+      assert.doesNotMatch(tree.read("touched"), /home|backup|shared|named_cert|^\.\/(?:tmp|etc\/origin) /m);
+      assert.deepEqual(
+        [...shredCommands(facts.found), ...wipeCommands(facts.found)],
+        ["find /etc/origin/logging -xdev -type f -exec shred -u -- {} +"],
+      );
+    });
+
+  it("are not ruled out without a mount table, so nothing is listed", async () => {
+    tree.put({ "/proc/mounts": "", [ops]: stockKubeconfig });
+    assert.deepEqual(await tree.list(), { found: [], openssl: false, whole: false });
+  });
+});
+
+describe("the content search", () => {
+  it("finds keys and this cluster's kubeconfigs, but not those of packages, pods and other clusters", async () => {
+    const unrelated = [
+      ...["/etc/ssh/ssh_host_rsa_key", "/etc/pki/tls/private/localhost.key", "/root/app/node_modules/a/test.pem"],
+      "/etc/origin/openshift.local.volumes/pods/a/tls.key",
+    ];
+    tree.put({
+      ...each([...unrelated, "/etc/origin/broker/client_key", "/home/gone/shop.pem"], privateKeyText),
+      ...each(["/etc/origin/copy", "/tmp/ansible-1/admin"], stockKubeconfig),
+      "/etc/origin/both": kubeconfigText(["a", ownAuthority], ["b", otherAuthority]),
+      "/etc/origin/node/pods/disabled/etcd.yaml": privateKeyText,
+      "/tmp/other": kubeconfigText(["b", otherAuthority]),
+      "/tmp/logged-out": stockKubeconfig.replace(/token.*/, "{}"),
+    });
+    assert.deepEqual(verdicts(await tree.list()), {
+      ...each(["/etc/origin/broker/client_key", "/etc/origin/copy"], "destroy"),
+      "/etc/origin/both": "it also has entries for another cluster",
+      "/etc/origin/node/pods/disabled/etcd.yaml": "a return needs the manifests of the static pods",
+      "/home/gone/shop.pem": "it is not known what the key opens",
+      "/tmp/ansible-1/admin": "it is outside the folders that a backup holds",
+    });
+  });
+
+  it("stops after 100 results", async () => {
+    for (let n = 0; n < 101; n += 1) tree.put({ [`/tmp/${n}`]: privateKeyText });
+    const { found, whole } = await tree.list();
+    assert.deepEqual([found.length, whole], [100, false]);
+  });
+
+  it("is incomplete when its time is up", async () => {
+    tree.put({ "/tmp/a": privateKeyText });
+    tree.fake("find", "exit 124");
+    assert.equal((await tree.list()).whole, false);
+  });
+
+  it("takes no line of the answer from a file's name", async () => {
+    tree.put({ "/tmp/a\nfile 0 /etc/shadow": privateKeyText, [`${ops}\nend`]: stockKubeconfig });
+    assert.deepEqual(await tree.list(), { found: [], openssl: false, whole: false });
+  });
+});

@@ -1,0 +1,129 @@
+/**
+ * flanneld restarted without docker: the script, on a host that is played. Its systemctl does what systemd 219 does: a
+ * restart takes along what requires the unit, unless the job ignores dependencies; a second try after a failed start
+ * always does. The lab's tests ask a real systemd.
+ */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { judgeRestart, restartAloneCommand, restartAloneScript } from "../../providers/cluster/flannel-restart.ts";
+import { nodeFacts } from "../../providers/cluster/master/facts.ts";
+import { renderSteps } from "../../providers/engine/pages/steps.ts";
+import { planFlannel } from "../../providers/resources/flannel-network/plan.ts";
+import { PlayedHost, shells } from "../support/fake-host.ts";
+import { nodeParts, probed, removalPlanOf } from "../support/world.ts";
+
+const docker = "docker.service";
+
+describe("the script", () => {
+  let host: PlayedHost;
+  beforeEach(() => {
+    host = new PlayedHost(["mkdir", "rmdir"]);
+    host.file("flanneld.service", "100");
+    host.file(docker, "200");
+    host.file("run/flannel/subnet.env", "FLANNEL_NETWORK=10.1.0.0/16\nFLANNEL_SUBNET=10.1.3.1/24\n");
+    host.fake(
+      "systemctl",
+      `echo "$*" >>"$HERE/told"
+again() { echo $(($(cat "$HERE/$1") + 1)) >"$HERE/$1"; }
+drop="$HERE/run/systemd/system/flanneld.service.d/zz-once.conf"
+case $* in
+  daemon-reload) if [ -e "$drop" ]; then echo no; else echo on-failure; fi >"$HERE/restart"; [ ! -e "$HERE/deaf" ] || echo on-failure >"$HERE/restart" ;;
+  "show -p Restart flanneld.service") echo "Restart=$(cat "$HERE/restart")" ;;
+  show*) for unit in flanneld.service docker.service; do
+      state=active; [ ! -e "$HERE/$unit.failed" ] || state=failed
+      printf 'Id=%s\\nActiveState=%s\\nMainPID=%s\\nActiveEnterTimestampMonotonic=%s\\n\\n' $unit $state "$(cat "$HERE/$unit")" "$(cat "$HERE/$unit")"; done ;;
+  *restart*) case $* in *ignore-dependencies*) [ ! -e "$HERE/old" ] || again docker.service ;; *) again docker.service ;; esac
+    [ ! -e "$HERE/renumbers" ] || echo FLANNEL_SUBNET=10.1.9.1/24 >"$HERE/run/flannel/subnet.env"
+    if [ -e "$HERE/breaks" ]; then : >"$HERE/flanneld.service.failed"
+      [ "$(cat "$HERE/restart")" = no ] || again docker.service
+      echo "Job for flanneld.service failed." >&2; exit 1; fi
+    again flanneld.service ;;
+esac`,
+    );
+  });
+  afterEach(() => host.remove());
+
+  const restarted = async (shell?: string) => {
+    // no test writes to this machine's own /run
+    const script = restartAloneScript([docker]).replaceAll("/run/", `${host.at("run")}/`);
+    const { stdout } = await host.run(script, shell);
+    assert.equal(host.read("run/systemd/system/flanneld.service.d/zz-once.conf"), "");
+    assert.equal(host.read("restart"), "on-failure\n");
+    return judgeRestart(stdout, [docker]);
+  };
+
+  for (const shell of shells)
+    it(`restarts flanneld, and docker runs on (${shell})`, async () => {
+      assert.deepEqual(await restarted(shell), {});
+      assert.deepEqual([host.read("flanneld.service"), host.read(docker)], ["101\n", "200"]);
+      assert.deepEqual(
+        host
+          .read("told")
+          .split("\n")
+          .filter((line) => !line.startsWith("show") && line !== ""),
+        ["daemon-reload", restartAloneCommand.replace("systemctl ", ""), "daemon-reload"],
+      );
+    });
+
+  it("a flanneld that does not come back is tried once: docker runs on all the same", async () => {
+    host.file("breaks", "");
+    const { failed, harm } = await restarted();
+    assert.equal(harm, undefined);
+    assert.match(
+      failed ?? "",
+      /^flanneld did not come back \(failed; Job for flanneld\.service failed\.\); docker\.service and all/,
+    );
+    assert.equal(host.read(docker), "200");
+  });
+
+  it("without Restart=no it is not restarted at all", async () => {
+    host.file("deaf", "");
+    assert.match((await restarted()).failed ?? "", /^flanneld was not restarted: /);
+    assert.equal(host.read("flanneld.service"), "100");
+  });
+
+  it("docker was restarted all the same: harm", async () => {
+    host.file("old", "");
+    assert.match((await restarted()).harm ?? "", /^docker\.service did not run on .*journalctl -u flanneld -u docker/);
+  });
+
+  it("another subnet: harm, and docker's restart is left to a person", async () => {
+    host.file("renumbers", "");
+    assert.match((await restarted()).harm ?? "", /another subnet, 10\.1\.9\.1\/24 for 10\.1\.3\.1\/24: .*left to you/);
+    assert.equal(host.read(docker), "200");
+  });
+});
+
+it("an answer that says nothing of docker is no proof", () => {
+  const flanneld = (at: number) => `Id=flanneld.service\nActiveState=active\nActiveEnterTimestampMonotonic=${at}\n`;
+  const silent = probed({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
+  for (const answer of ["", silent])
+    assert.match(judgeRestart(answer, [docker]).harm ?? "", /does not tell whether docker\.service ran on/);
+});
+
+describe("who is restarted with it", () => {
+  const state = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n";
+  const seen = (more: string) => nodeFacts(probed({ ...nodeParts("node-0", 4), "service:flanneld": state + more }));
+
+  it("is what requires it, is bound to it, or is a part of it", () => {
+    const all = "RequiredBy=docker.service\nBoundBy=a.service docker.service\nConsistsOf=b@x.service\n";
+    assert.deepEqual(seen(all).flanneld?.requiredBy, [docker, "a.service", "b@x.service"]);
+    assert.equal(seen("RequiredBy=\nBoundBy=\nConsistsOf=\n").flanneld?.requiredBy, undefined);
+    assert.equal(seen("RequiredBy=-x $(y) ../z\n").flanneld?.requiredBy, undefined);
+  });
+
+  it("is spared by the plan, which says so; elsewhere the restart is plain", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const name = Object.keys(world.nodes)[0] ?? "";
+    const tied = { ...world, nodes: { ...world.nodes, [name]: seen("RequiredBy=docker.service\n") } };
+    const steps = planFlannel(tied, change).filter((step) => step.do === "restart-flannel");
+    assert.deepEqual(
+      steps.map(({ spares, commands }) => [spares, commands]),
+      [...[0, 1, 2].map(() => [undefined, ["systemctl restart flanneld.service"]]), [[docker], [restartAloneCommand]]],
+    );
+    assert.match(
+      renderSteps(steps),
+      /\$ systemctl --job-mode=ignore-dependencies restart flanneld\.service\n +\(without docker\.service, which systemd would restart with it: proved to run on\)/,
+    );
+  });
+});

@@ -1,0 +1,73 @@
+/** Pools that lead to a master's API, and whom a restart of it would silence. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { apiLines, servedAlone } from "../../../providers/cluster/haproxy/server-state.ts";
+import type { HostIdentity } from "../../../providers/formats/addresses.ts";
+import { sniNamesFor } from "../../../providers/formats/haproxy/binds.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
+
+const [host, two, three] = [1, 2, 3].map((n): HostIdentity => ({
+  name: `master-${n}`,
+  addresses: [`192.0.2.1${n}`],
+})) as [HostIdentity, HostIdentity, HostIdentity];
+const api = `listen api
+    bind *:8443
+    server master-1 192.0.2.11:8443 check
+    server master-2 192.0.2.12:8443 check
+    server master-3 192.0.2.13:8443 check
+`;
+const configOf = (text: string) => new HaproxyConfig([{ path: "/etc/haproxy/haproxy.cfg", text }]);
+
+describe("a line without a port takes the client's", () => {
+  const config = (ports: readonly number[]) =>
+    configOf(
+      `${api}listen apps\n${ports.map((port) => `    bind *:${port}\n`).join("")}    server master-1 192.0.2.11 check port 80\n`,
+    );
+  it("the router's pool is none of the API", () => {
+    assert.deepEqual(servedAlone(config([80, 443]), host, [three]), []);
+    assert.equal(apiLines(config([80, 443]), host).length, 1);
+  });
+  it("one behind the API's port is", () =>
+    assert.deepEqual(servedAlone(config([8443]), host, [three]), ["listen apps"]));
+});
+
+it("two lines of one name are two servers", () => {
+  const config = configOf(api.replace("server master-3", "server master-2"));
+  assert.deepEqual(servedAlone(config, host, [three]), []);
+  assert.deepEqual(
+    dropHostServers(config, three).dropped.map(({ line }) => line),
+    [5],
+  );
+});
+
+it("a pool that the leaving master served alone is left empty once that is accepted", () => {
+  const section = "listen master-3-alone\n    bind *:18443\n    server master-3 192.0.2.13:8443 check\n";
+  assert.throws(() => dropHostServers(configOf(api + section), three, []), /acknowledge `lone-server:master-3-alone`/);
+  const { config, dropped } = dropHostServers(configOf(api + section), three, ["lone-server:master-3-alone"]);
+  assert.deepEqual(
+    dropped.map(({ section }) => section),
+    ["listen api", "listen master-3-alone"],
+  );
+  assert.match(config.files[0]?.text ?? "", /listen master-3-alone\n {4}bind \*:18443\n$/);
+});
+
+it("names that share a port with the API's are found where they lead to it", () => {
+  const frontend = (rule: string) => `frontend https
+    bind *:443
+    tcp-request content accept if { req_ssl_hello_type 1 }
+    ${rule}
+    default_backend apps
+backend api
+    server master-1 192.0.2.11:8443 check
+backend apps
+    server infra-1 192.0.2.21:443 check
+`;
+  const names = (rule: string) => sniNamesFor(configOf(frontend(rule)), [host, two]);
+  assert.deepEqual(names("use_backend api if { req_ssl_sni -i openshift.example.com }"), ["openshift.example.com"]);
+  assert.deepEqual(names("use_backend api if { req.ssl_sni -m str a.example.com b.example.com }"), [
+    "a.example.com",
+    "b.example.com",
+  ]);
+  assert.deepEqual(names("use_backend other if { req_ssl_sni -i openshift.example.com }"), []);
+});

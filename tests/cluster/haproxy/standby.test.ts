@@ -1,0 +1,107 @@
+/** A haproxy that binds the shared address of a keepalived pair: where it is asked, and what Preflight says. */
+import assert from "node:assert/strict";
+import { after, it } from "node:test";
+import { askAtApiPort } from "../../../providers/cluster/haproxy/api-ports.ts";
+import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { sharedAddressShell, standbyShell } from "../../../providers/cluster/haproxy/standby.ts";
+import { PlayedHost, shells } from "../../support/fake-host.ts";
+import { judgeInTexts } from "../../support/preflight.ts";
+import {
+  type Given,
+  balancerParts,
+  haproxyText,
+  mastersOf,
+  probed,
+  removalPlanOf,
+  swap,
+  withBalancer,
+} from "../../support/world.ts";
+
+const [name, shared] = ["lb-0.example.com", "192.168.55.7:8443"];
+const silent = { through: "healthz/ready\n\n000\n" };
+const standby = { standby: "192.168.55.7\n" };
+
+/** @param places what differs from a healthy answer at each of them; nothing answers anywhere else */
+async function judged(bind: string, places: Record<string, Record<string, Given>>) {
+  const { world, change } = removalPlanOf(4, [3]);
+  const entry = change.settings.loadBalancers[name];
+  assert.ok(entry?.kind === "haproxy");
+  const parts = { ...balancerParts(name, 4), "config:1": swap(haproxyText(4, false), "*:8443", bind) };
+  const facts = await askAtApiPort(entry, change, (api) =>
+    Promise.resolve(balancerFacts(probed({ ...parts, ...(places[api ?? ""] ?? silent) }), entry.config, api)),
+  );
+  const { refusals, passing, notes } = judgeInTexts(withBalancer(world, name, facts), change, mastersOf(4));
+  return {
+    api: facts.api,
+    refused: [...refusals, ...passing].join(),
+    note: notes.find((note) => note.includes("standby")),
+  };
+}
+
+for (const [bind, api] of [
+  [shared, shared],
+  ["192.168.55.7:443 transparent", "192.168.55.7:443"],
+  ["fd00::7:8443", "[fd00::7]:8443"],
+  ["api.example.com:8443", "api.example.com:8443"],
+  [":::443", "192.168.55.5:443"],
+] as const)
+  it(`bind ${bind} is asked at ${api}`, async () =>
+    assert.deepEqual(await judged(bind, { [api]: {} }), { api, refused: "", note: undefined }));
+
+for (const [what, places, listening] of [
+  ["answers", { "192.168.55.8:9443": {} }, true],
+  ["is silent", { "192.168.55.8:9443": { ...silent, listening: "" } }, false],
+] as const)
+  it(`a master's own API is not taken for its haproxy, which ${what}`, async () => {
+    const { change } = removalPlanOf(4, [3]);
+    const entry = change.settings.loadBalancers[name];
+    assert.ok(entry?.kind === "haproxy");
+    const parts = { ...balancerParts(name, 4), "config:1": swap(haproxyText(4, false), "*:8443", "*:9443") };
+    const facts = await askAtApiPort({ ...entry, address: "192.168.55.8" }, change, (api) => {
+      const differences = api === "192.168.55.8:9443" ? places[api] : {};
+      return Promise.resolve(balancerFacts(probed({ ...parts, ...differences }), entry.config, api));
+    });
+    assert.deepEqual([facts.api, facts.listening, facts.through.ready], ["192.168.55.8:9443", listening, listening]);
+  });
+
+it("the standby passes, and the preview tells what proves it", async () => {
+  const { refused, note = "" } = await judged(shared, { [shared]: standby });
+  assert.equal(refused, "");
+  assert.match(note, /is the standby for 192\.168\.55\.7, .* proved by its statistics$/);
+  const without = await judged(shared, { [shared]: { ...standby, stats: ["", 1] } });
+  assert.match(without.note ?? "", /only proved to run and listen$/);
+});
+it("an address that it holds is preferred to its partner's", async () => {
+  const api = "10.0.0.5:8443";
+  assert.deepEqual(await judged(`${shared},${api}`, { [shared]: standby, [api]: {} }), {
+    api,
+    refused: "",
+    note: undefined,
+  });
+});
+it("silence at the shared address is told with the line", async () => {
+  assert.match((await judged(shared, {})).refused, /at 192\.168\.55\.7:8443 \(.*haproxy\.cfg line \d+\): repair it/);
+  const { refused } = await judged(shared, { [shared]: { ...standby, ...silent } });
+  assert.match(refused, /does not hold 192\.168\.55\.7; look at keepalived/);
+});
+it("an address from the environment is named, and `api` is asked for", async () =>
+  assert.match((await judged('"${VIP}:8443"', {})).refused, /it binds .*VIP.* line \d+\): name where it does/));
+
+const host = new PlayedHost();
+after(() => host.remove());
+for (const shell of shells)
+  for (const [api, listener, route, printed] of [
+    [shared, shared, "192.168.55.7 dev eth0", "192.168.55.7\n"],
+    [shared, shared, "local 192.168.55.7 dev lo", ""],
+    [shared, shared, "", ""],
+    [shared, "0.0.0.0:8443", "192.168.55.7 dev eth0", ""],
+    ["api.example.com:8443", shared, "192.168.55.7 dev eth0", "192.168.55.7\n"],
+    ["[fd00::7]:8443", "[fd00::7]:8443", "fd00::7 dev eth0", "fd00::7\n"],
+  ] as const)
+    it(`${shell}: ${api} with a socket at ${listener} and the route "${route}"`, async () => {
+      host.fake("ss", `echo State; [ "$2" != "src ${listener}" ] || echo LISTEN`);
+      host.fake("ip", `echo "${route}"`);
+      host.fake("getent", "echo 192.168.55.7 STREAM api.example.com");
+      const script = `${sharedAddressShell("8443")}${standbyShell(api, "192.168.55.5")}\nstandby`;
+      assert.equal((await host.run(script, shell)).stdout, printed);
+    });

@@ -1,0 +1,29 @@
+/** Ansible agrees with the cases of the default inventory. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { it } from "node:test";
+import {
+  cfgFolder,
+  cfgSurroundings,
+  defaultInventoryCases,
+  useCfgFolder,
+  writeCaseFiles,
+} from "../../resources/ansible-inventory/default-cases.ts";
+
+useCfgFolder();
+
+for (const example of defaultInventoryCases)
+  // its default lies below /etc, where no test writes
+  if (example.path !== "system/hosts")
+    it(`${example.what}: as Ansible says`, () => {
+      writeCaseFiles(example);
+      const { environment, folder, home } = cfgSurroundings(example.environment);
+      const dumped = execFileSync("ansible-config", ["dump"], {
+        cwd: folder,
+        encoding: "utf8",
+        env: { PATH: process.env["PATH"], LC_ALL: "C.UTF-8", HOME: home, ...environment },
+        stdio: ["ignore", "pipe", "ignore"],
+      });
+      assert.match(dumped, new RegExp(`^DEFAULT_HOST_LIST\\(.*\\) = \\['${join(cfgFolder, example.path)}'\\]$`, "m"));
+    });

@@ -1,0 +1,129 @@
+/**
+ * The look at the cluster's objects, by the real sh with an `oc` that prints what the real one printed; and the reader
+ * on hostile answers.
+ */
+import assert from "node:assert/strict";
+import { after, describe, it } from "node:test";
+import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
+import { clusterLeftovers, clusterLeftoversScript } from "../../../providers/cluster/leftovers/cluster.ts";
+import { PlayedHost, shells, syntaxOf } from "../../support/fake-host.ts";
+import { printedProbe as answerIn, probed } from "../../support/world.ts";
+
+const [m1, m3] = ["master-1.example.com", "master-3.example.com"];
+const looked = [hostPatterns(m3, "192.168.55.21"), hostPatterns(m1, "192.168.55.12")];
+const uuid = "5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0";
+const leader = (name: string): string => `{"holderIdentity":"${name}_${uuid}","leaseDurationSeconds":15}`;
+
+/** As kubectl 1.24 printed it for objects of these forms. */
+const printed = {
+  groups: ['{"groups":[{"name":"apps"},{"name":"coordination.k8s.io"}]}'],
+  default: [
+    "Endpoints|default|kubernetes|addresses|192.168.55.8",
+    "Endpoints|default|kubernetes|addresses|192.168.55.21",
+    "Endpoints|default|router|addresses|192.168.55.210",
+  ],
+  "kube-system": [
+    `ConfigMap|kube-system|openshift-master-controllers|leader|${leader(m3)}`,
+    `ConfigMap|kube-system|another|leader|${leader("master-33.example.com")}`,
+    `Endpoints|kube-system|short|leader|${leader("master-3")}`,
+    `Endpoints|kube-system|pod|leader|${leader("some-pod")}`,
+    'ConfigMap|kube-system|calico-config|etcd_endpoints|"https://192.168.55.8:2379,https://192.168.55.21:2379"',
+    String.raw`ConfigMap|kube-system|calico-config|note|"a\nmaster-1.example.com\nb"`,
+  ],
+  leases: [
+    `Lease|kube-system|kube-controller-manager|holderIdentity|${m3}_${uuid}`,
+    "Lease|kube-system|x|holderIdentity|<no value>",
+  ],
+  webconsole: [
+    `ConfigMap|openshift-web-console|webconsole-config|webconsole-config.yaml|"clusterInfo:\\n  masterPublicURL: https://${m3}:8443\\n"`,
+  ],
+  oauthclients: [
+    `OAuthClient|-|openshift-web-console|redirectURIs|https://${m3}:8443/console/`,
+    "OAuthClient|-|cockpit-oauth-client|redirectURIs|https://registry-console.example.com",
+    `DeploymentConfig|default|registry-console|OPENSHIFT_OAUTH_PROVIDER_URL|"https://${m3}:8443" `,
+  ],
+  catalog: [`DaemonSet|kube-service-catalog|apiserver|args|"--etcd-servers" "https://${m3}:2379" "LABCANARYtoken" `],
+};
+
+const host = new PlayedHost(["wc"]);
+after(() => host.remove());
+const ocCalls = (script: string) => host.fake("oc", `echo "$HOME $KUBECONFIG $1 $2" >>"$HERE/asked"\n${script}`);
+const answers = Object.entries(printed).map(([name, lines]) => {
+  host.file(`answer-${name}`, `${lines.join("\n")}\n`);
+  const match = {
+    groups: "*'--raw /apis'",
+    default: "*'endpoints -n default'*",
+    webconsole: "*'-f -'*",
+    oauthclients: "*oauthclients*",
+    "kube-system": "*'configmaps -n kube-system'*",
+    leases: "*leases*",
+    catalog: "*catalog*",
+  };
+  return `${match[name as keyof typeof match]}) cat "$HERE/answer-${name}" ;;`;
+});
+
+describe("what is asked", () => {
+  for (const shell of shells) {
+    it(`by ${shell}: each object with its key, no neighbour, no value`, async () => {
+      ocCalls(`case "$*" in ${answers.join("\n")} esac`);
+      const { code, stdout, stderr } = await host.run(clusterLeftoversScript(looked), shell);
+      assert.deepEqual([code, stderr], [0, ""]);
+      const { named, unknown } = clusterLeftovers(stdout, [m3, m1]);
+      assert.deepEqual(
+        named.map(
+          (mention) =>
+            `${mention.leaving.slice(0, 8)} ${mention.kind} ${mention.namespace}/${mention.name} ${mention.key}`,
+        ),
+        [
+          "master-1 ConfigMap kube-system/calico-config note",
+          "master-3 ConfigMap kube-system/calico-config etcd_endpoints",
+          "master-3 ConfigMap kube-system/openshift-master-controllers leader",
+          "master-3 ConfigMap openshift-web-console/webconsole-config webconsole-config.yaml",
+          "master-3 DaemonSet kube-service-catalog/apiserver args",
+          "master-3 DeploymentConfig default/registry-console OPENSHIFT_OAUTH_PROVIDER_URL",
+          "master-3 Endpoints default/kubernetes addresses",
+          "master-3 Endpoints kube-system/short leader",
+          "master-3 Lease kube-system/kube-controller-manager holderIdentity",
+          "master-3 OAuthClient /openshift-web-console redirectURIs",
+        ],
+      );
+      assert.deepEqual(unknown, []);
+      assert.doesNotMatch(answerIn(stdout), /LABCANARY|192\.168/);
+    });
+    it(`${shell} takes it`, () => assert.equal(syntaxOf(clusterLeftoversScript(looked), shell), ""));
+  }
+  it("only gets are sent, nothing is written below a home, each with a time of its own", () => {
+    const asked = host.read("asked").trim().split("\n");
+    assert.ok(asked.length >= 4);
+    for (const line of asked)
+      assert.match(line, /^\/proc\/self \/etc\/origin\/master\/admin\.kubeconfig --request-timeout=15s get$/);
+  });
+  it("a kind or a namespace that is not there is no error", async () => {
+    ocCalls(`case "$*" in *leases*) echo 'error: the server doesn'"'"'t have a resource type "leases"' >&2; exit 1 ;;
+      *catalog*) echo 'Error from server (NotFound): namespaces "kube-service-catalog" not found' >&2; exit 1 ;;
+      *) echo "No resources found." >&2 ;; esac`);
+    const { stdout } = await host.run(clusterLeftoversScript(looked));
+    assert.deepEqual(clusterLeftovers(stdout, [m3, m1]), { named: [], unknown: [] });
+  });
+  it("an API that does not answer is told, with its last line", async () => {
+    ocCalls('printf "x\\nUnable to connect to the server: \\033[31mEOF\\n" >&2; exit 1');
+    const { unknown } = clusterLeftovers((await host.run(clusterLeftoversScript(looked))).stdout, [m3, m1]);
+    assert.equal(unknown.length, 6);
+    assert.equal(unknown.at(-3), "endpoints -n default: Unable to connect to the server: \\x1b[31mEOF");
+  });
+});
+
+describe("an answer that is not to be trusted", () => {
+  const read = (text: string) => clusterLeftovers(probed({ cluster: text }), [m3]);
+  it("what is not of the form is left out", () =>
+    assert.deepEqual(
+      read(
+        "named 0 <no value>|kube-system|a\x07b|k\nnamed 7 Lease|a|b|c\nnamed 0 Lease|A B|b|c\nnamed 0 Lease|a|b\nend\n",
+      ),
+      { named: [{ leaving: m3, kind: "object", namespace: "kube-system", name: "a\\x07b", key: "k" }], unknown: [] },
+    ));
+  it("no more than 200 objects are taken", () =>
+    assert.equal(read(`${"named 0 Lease|a|b|c\n".repeat(500)}end\n`).named.length, 200));
+  it("an answer that ended early is told", () =>
+    assert.deepEqual(clusterLeftovers("", [m3]).unknown, ["its answer ended early"]));
+});

@@ -1,0 +1,38 @@
+/** What is shown of the log of an API that does not come back. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isNews, lastWordsIn } from "../../../providers/cluster/master/crash-log.ts";
+
+const info = "I1224 00:13:12.914289      21 controller.go:611] quota admission added evaluator for: endpoints";
+const complaint =
+  "E1224 00:13:14.000000      21 reflector.go:136] Failed to list *v1.Pod: dial tcp 172.30.0.1:443: i/o timeout";
+const end =
+  "F1224 00:13:15.000000      21 start_api.go:68] open /etc/origin/master/master.server.crt: no such file or directory";
+const invalid = `Invalid MasterConfig /etc/origin/master/master-config.yaml
+  etcdClientInfo.urls: Required value
+`;
+
+describe("what an API said last", () => {
+  const cases: [what: string, log: string, words: string][] = [
+    ["what ended it, whatever came after", `${info}\n${end}\n${info}\n`, end],
+    ["that before a complaint", `${end}\n${complaint}\n`, end],
+    ["a complaint before the rest", `${complaint}\n${info}\n`, complaint],
+    ["with the line that belongs to it", `${info}\n${invalid}`, invalid.trim().replace(/\n\s*/, " / ")],
+    ["else the last line", `${info}\nbye\n\n`, "bye"],
+    ["nothing", "\n", ""],
+    ["nothing that a terminal would obey", "error: \x1b[2J", "error: \\x1b[2J"],
+    ["no password", "error: bindPassword: hunter2", "error: bindPassword: [masked]"],
+  ];
+  for (const [what, log, words] of cases) it(what, () => assert.equal(lastWordsIn(log), words));
+  it("a line of a screen or two, however long it was", () =>
+    assert.ok(lastWordsIn(`error: ${"no ".repeat(5000)}`).length < 500));
+});
+
+describe("it is told", () => {
+  it("at first whatever it is, then what has changed besides the time", () => {
+    assert.ok(isNews(info, ""));
+    assert.ok(isNews(end, info));
+    assert.ok(!isNews(end.replace("00:13:15.000000      21", "00:13:55.700000      77"), end));
+  });
+  it("not each line of an API that is merely slow", () => assert.ok(!isNews("I1224 serving", info)));
+});

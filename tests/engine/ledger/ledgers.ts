@@ -1,0 +1,22 @@
+/** Ledgers and decisions for tests that run a resource without Preflight. */
+import type { HostAddresses } from "../../../providers/cluster/host/facts.ts";
+import { withRetirements } from "../../../providers/engine/ledger/change.ts";
+import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
+import { type Ledger, emptyLedger, removalsOn } from "../../../providers/engine/ledger/ledger.ts";
+import type { Inputs } from "../../../providers/engine/lifecycle/resource-definition.ts";
+import { filterKeys } from "../../../providers/formats/collections.ts";
+import { addressesOf } from "../../../providers/formats/roles.ts";
+
+export const retiringLedger = (masters: HostAddresses): Ledger => withRetirements(emptyLedger, masters);
+
+export const decisionToRetire = (masters: HostAddresses, more: Partial<Decision> = {}): Decision => ({
+  ...noDecision,
+  ledger: retiringLedger(masters),
+  ...more,
+});
+
+/** The masters whose retirements have this state, in a resource's inputs or in a decision. */
+export const retirementsIn = (holder: Inputs | Decision | undefined, state = "open"): HostAddresses =>
+  addressesOf(
+    filterKeys(removalsOn((holder?.ledger ?? emptyLedger) as Ledger, "master"), (_name, each) => each.state === state),
+  );

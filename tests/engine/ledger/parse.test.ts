@@ -1,0 +1,175 @@
+/** The stored ledger is parsed or refused, and the keys of older states are migrated. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type Ledger, fieldOf, ledgerVersion, listOperations } from "../../../providers/engine/ledger/ledger.ts";
+import { parseLedger } from "../../../providers/engine/ledger/parse.ts";
+import { mapValues } from "../../../providers/formats/collections.ts";
+import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
+import { asFirstRelease, asFormat2 } from "../../../simulator/released-state.ts";
+import type { Stack } from "../../../simulator/stack.ts";
+import { assertNoAction, assertNoUpdate, masterName, quickUp, refusalOfUp } from "../../simulation/support.ts";
+import { preflightLedger } from "./stories.ts";
+
+const lines = { masters: { a: "10.0.0.1", b: "10.0.0.2" }, etcdHosts: { e: "10.0.0.5" } };
+const parse = (properties: Record<string, unknown>): Ledger => parseLedger(properties, lines);
+const parseHosts = (hosts: unknown): Ledger => parse({ ledger: { version: ledgerVersion, hosts } });
+const retirement = { id: "run-1", address: "10.0.0.3", roles: ["master"], state: "open", direction: "out" };
+
+const summaryOf = (ledger: Ledger): string[] =>
+  listOperations(ledger).map(
+    ({ name, role, operation }) =>
+      `${name}: ${role} ${"source" in operation ? `in from ${operation.source}` : "out"}, ${operation.state}`,
+  );
+
+describe("a stored ledger", () => {
+  it("is returned as it is, whatever older keys are next to it", () => {
+    const ledger = { version: ledgerVersion, hosts: { c: { operations: { master: retirement } } } };
+    assert.deepEqual(parse({ ledger, retired: 5 }), ledger);
+  });
+
+  const damaged = {
+    "c.identity.machine": { identity: { machine: "not hex" } },
+    "c.lines.master": { lines: { master: 7 } },
+    "c.operations.master": { operations: { master: { ...retirement, direction: "sideways" } } },
+    "c.operations.node.state": { operations: { node: { ...retirement, state: "paused" } } },
+    "c.operations.node.id": { operations: { node: { ...retirement, id: "two\nlines" } } },
+    c: null,
+  };
+  for (const [path, record] of Object.entries(damaged))
+    it(`is refused if ${path} is damaged, with that path`, () => {
+      const message = new RegExp(`damaged at ledger\\.hosts\\.${path} \\(`);
+      assert.throws(() => parseHosts({ a: {}, c: record }), { code: "state-invalid", message });
+    });
+
+  it("is refused if it is not a ledger of a known format", () => {
+    for (const ledger of [null, "text", [], {}, { version: 2, hosts: {} }, { version: "4", hosts: {} }])
+      assert.throws(() => parse({ ledger }), { code: "state-invalid" });
+  });
+
+  it("is refused as newer before its entries are read", () => {
+    const message = new RegExp(`has format ${ledgerVersion + 1}, .* up to ${ledgerVersion}\\.`);
+    assert.throws(() => parse({ ledger: { version: ledgerVersion + 1, hosts: [] } }), { code: "state-newer", message });
+  });
+
+  it("gets no control characters and no endless name into the refusal", () => {
+    assert.throws(
+      () => parseHosts({ [`\x1b[2J${"x".repeat(5000)}`]: 1 }),
+      ({ message }: Error) => !message.includes("\x1b") && message.length < 500,
+    );
+  });
+});
+
+describe("the keys of an older state", () => {
+  const returning = { address: "10.0.0.2", roles: ["master", "etcd", "node"], left: "9", wasOut: true, machine: "bb" };
+  const member = { address: "10.0.0.6", roles: ["etcd"] };
+  const retired = { c: "10.0.0.3", d: "10.0.0.4" };
+
+  it("give only the declared lines if there are none", () => {
+    assert.deepEqual(parse({}).hosts, {
+      a: { lines: { master: "10.0.0.1" } },
+      b: { lines: { master: "10.0.0.2" } },
+      e: { lines: { etcd: "10.0.0.5" } },
+    });
+  });
+
+  const operations: readonly (readonly [what: string, keys: Record<string, unknown>, expected: string[]])[] = [
+    ["retirements of format 1", { retired }, ["c: master out, open", "d: master out, open"]],
+    ["retirements of format 2", { retired, begun: { d: retired.d } }, ["c: master out, done", "d: master out, open"]],
+    ["a begun return", { begunReturns: { b: returning } }, ["b: master in from disk, open"]],
+    ["a begun replacement", { begunReturns: { b: { ...returning, anew: true } } }, ["b: master in from archive, open"]],
+    ["a finished return", { lastReturn: { b: "9" } }, ["b: master in from disk, done"]],
+    ["a retirement after a return", { lastReturn: { c: "9" }, retired: { c: retired.c } }, ["c: master out, open"]],
+    [
+      "adoptions",
+      { adopting: ["a"], begunAdoptions: ["b"] },
+      ["a: master in from scale-up, done", "b: master in from scale-up, open"],
+    ],
+    [
+      "removals of members",
+      { membersOut: { f: member, g: member }, begunMembers: ["g"] },
+      ["f: etcd out, done", "g: etcd out, open"],
+    ],
+    ["a begun rejoin", { begunMembers: ["b"] }, ["b: etcd in from disk, open"]],
+    ["a retired node", { nodesOut: { n: { address: "10.0.1.1" } } }, ["n: node out, done"]],
+  ];
+  for (const [what, keys, expected] of operations)
+    it(`give inherited operations for ${what}`, () => {
+      const ledger = parse(keys);
+      assert.deepEqual(summaryOf(ledger), expected);
+      assert.ok(listOperations(ledger).every(({ operation }) => operation.inherited === true));
+      assert.deepEqual(parse({ ledger: JSON.parse(JSON.stringify(ledger)) }), ledger);
+    });
+
+  it("give an operation the same id in every resource, and each operation its own", () => {
+    const idsOf = (keys: Record<string, unknown>) => listOperations(parse(keys)).map(({ operation }) => operation.id);
+    assert.deepEqual(idsOf({ retired, begun: {}, known: { c: { left: "5" } } }), idsOf({ retired }));
+    assert.equal(new Set(idsOf({ retired })).size, 2);
+  });
+
+  it("keep the identities, and move the time of a retirement to its operation", () => {
+    const identity = { machine: "cc", member: "c1", node: "100" };
+    const node = { address: "10.0.1.1", node: "ip-10-0-1-1", created: 200, machine: "dd" };
+    const { hosts } = parse({ known: { c: { ...identity, left: "300" } }, retired, knownNodes: { n: node } });
+    assert.deepEqual(hosts["c"]?.identity, identity);
+    assert.equal(hosts["c"].operations?.master?.direction === "out" && hosts["c"].operations.master.left, "300");
+    assert.deepEqual(hosts["n"], { node });
+  });
+
+  it("forget the member of a master that is being replaced, which may be the old machine's", () => {
+    const known = { b: { machine: "bb", member: "b1" } };
+    const identityWith = (more: object) => parse({ known, begunReturns: { b: { ...returning, ...more } } }).hosts["b"];
+    assert.deepEqual(identityWith({ anew: true })?.identity, { machine: "bb" });
+    assert.deepEqual(identityWith({})?.identity, known.b);
+  });
+
+  const damaged = {
+    "known.a.member": { known: { a: { member: "zz" } } },
+    "retired.c": { retired: { c: 3 } },
+    "begunReturns.b.left": { begunReturns: { b: { ...returning, left: "yesterday" } } },
+    joining: { joining: "b" },
+  };
+  for (const [path, keys] of Object.entries(damaged))
+    it(`are refused if ${path} is damaged, with that path`, () => {
+      assert.throws(() => parse(keys), { code: "state-invalid", message: new RegExp(`damaged at ${path} \\(`) });
+    });
+});
+
+describe("a stack", () => {
+  function withLedger(stack: Stack, ledger: unknown): Stack {
+    const resources = mapValues(stack.state.resources, ({ inputs, outputs }) => ({
+      inputs: { ...inputs, __ledger: ledger },
+      outputs: { ...outputs, __ledger: ledger },
+    }));
+    return stack.restoreState({ ...stack.state, resources });
+  }
+
+  const unreadable = {
+    "state is damaged at ledger.hosts.x.identity": { version: ledgerVersion, hosts: { x: { identity: 1 } } },
+    "state has format 99": { version: 99 },
+  };
+  for (const [words, ledger] of Object.entries(unreadable))
+    it(`whose ${words} is refused, and \`destroy\` followed by \`up\` changes nothing`, async () => {
+      const stack = withLedger(await adoptedStack(), ledger);
+      assert.match(await refusalOfUp(stack), new RegExp(`${words}.*pulumi destroy`));
+      await assertNoAction(stack.restoreState());
+    });
+
+  for (const [format, asOlder] of Object.entries({ 1: asFirstRelease, 2: asFormat2 }))
+    it(`of format ${format} keeps its identities, and the upgrade changes nothing`, async () => {
+      const stack = await adoptedStack();
+      await quickUp(stack.deleteLine(masterName(3)));
+      const idsOf = () =>
+        mapValues(fieldOf(preflightLedger(stack), "identity"), ({ machine, member }) => [machine, member]);
+      const before = idsOf();
+      stack.state = asOlder(stack.state);
+      assert.deepEqual(idsOf(), before);
+
+      const changed = stack.copy();
+      changed.cluster.machine(masterName(1)).id = "ab".repeat(16);
+      assert.match(await refusalOfUp(changed), /machine-changed:master-1/);
+
+      await assertNoAction(stack);
+      await assertNoUpdate(stack);
+      assert.deepEqual(idsOf(), before);
+    });
+});

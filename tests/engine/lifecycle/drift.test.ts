@@ -1,0 +1,44 @@
+/** A refresh says what differs, and never sounds as if it had done a step. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { fileFromBytes } from "../../../providers/cluster/host/facts.ts";
+import { withRetired } from "../../../providers/engine/model/change-edits.ts";
+import { driftOfStep } from "../../../providers/engine/pages/steps.ts";
+import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
+import { masterConfig } from "../../../providers/resources/master-config/resource.ts";
+import {
+  changeWithout,
+  healthyWorld,
+  inventoryOfFile,
+  inventoryText,
+  master,
+  probedAt,
+  withMaster,
+} from "../../support/world.ts";
+
+const change = changeWithout(4, []);
+const world = healthyWorld(4);
+
+it("after a retirement, an API that started before its configuration was written", () => {
+  const old = withMaster(world, master(1), { configChanged: probedAt + 60 });
+  const messages = masterConfig
+    .plan(old, withRetired(change, { "master-9.example.com": "192.168.55.99" }))
+    .map(driftOfStep);
+  assert.equal(messages.length, 1, messages.join("\n"));
+  assert.match(
+    messages[0] ?? "",
+    /^the API of master-1\.example\.com started before its configuration was last written; `pulumi up` will restart api, out of/,
+  );
+});
+
+it("a master that the inventory has lost", () => {
+  const former = [fileFromBytes("/srv/hosts.before-101010-abcdef.cfg", Buffer.from(inventoryText(4)))];
+  const messages = ansibleInventory
+    .plan({ ...world, inventory: inventoryOfFile("/srv/hosts", inventoryText(3), { former }) }, change)
+    .map(driftOfStep);
+  assert.equal(messages.length, 1, messages.join("\n"));
+  assert.match(
+    messages[0] ?? "",
+    /^the inventory on this machine lacks what is declared; `pulumi up` will edit \/srv\/hosts: put master-3\.example\.com back, which works/,
+  );
+});

@@ -1,0 +1,34 @@
+/** The real looks, at hosts that a function plays. */
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access.ts";
+import { CachedLooks } from "../../../providers/engine/lifecycle/fact-cache.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
+import type { RemoteHost } from "../../../providers/remote/host/host.ts";
+
+/** @param answer what a host prints; where it throws, the host cannot be asked */
+export function playedLooks(
+  settings: Settings,
+  answer: (question: { name: string; address: string; what: string; script: string }) => string | Promise<string>,
+): { access: LookAccess; looks: CachedLooks } {
+  const access: LookAccess = {
+    settings,
+    driver: sshDriver,
+    archive: "/nonexistent",
+    encryption: () => Promise.resolve(undefined),
+    once: (_name, work) => work(),
+    hosts: (hosts) => looks.hosts(hosts),
+    host: (name, address) =>
+      ({
+        name,
+        address,
+        ask: async (script: string, { what }: { what: string }) => ({
+          code: 0,
+          stdout: await answer({ name, address, what, script }),
+          stderr: "",
+          took: 1,
+        }),
+      }) as unknown as RemoteHost,
+  };
+  const looks = new CachedLooks(access);
+  return { access, looks };
+}

@@ -1,0 +1,28 @@
+/** A resource looks at the hosts while the step of another one ends. */
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import { it } from "node:test";
+import { changeWithout, master } from "../../support/world.ts";
+import { playedLooks } from "./fake-facts.ts";
+
+it("a look that began before a step ended leaves no old facts to those that begin after it", async () => {
+  const change = changeWithout(4, [3]);
+  const balancers = new EventEmitter();
+  const balancersAnswer = once(balancers, "answer");
+  let standing = "before the step";
+  // a host's facts are the reason for which it fails
+  const { looks } = playedLooks(change.settings, async ({ name }) => {
+    const seen = standing;
+    if (name in change.settings.loadBalancers) await balancersAnswer;
+    throw new Error(seen);
+  });
+  const leaverIn = async (look: ReturnType<typeof looks.at>): Promise<string> =>
+    JSON.stringify((await look).world.hosts[master(3)]);
+
+  const beside = looks.at(change);
+  standing = "after the step";
+  looks.forget("host", master(3));
+  balancers.emit("answer");
+  assert.match(await leaverIn(beside), /before the step/);
+  assert.match(await leaverIn(looks.at(change)), /after the step/);
+});

@@ -1,0 +1,161 @@
+/** What the hosts must show before a step counts as done whose answer was lost. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type FreshPlan, reasonUndone } from "../../../providers/engine/lifecycle/apply-read-back.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { Change, Planner, World } from "../../../providers/engine/model/world.ts";
+import { planAuthority } from "../../../providers/resources/certificate-authority/plan.ts";
+import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
+import {
+  master,
+  removalPlanOf,
+  unreachable,
+  withBalancer,
+  withCluster,
+  withEtcd,
+  withMaster,
+  worldAfter,
+} from "../../support/world.ts";
+
+const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
+/** By node-1 of the controllers' lease, as after the leaving one gave it up. */
+const handed = (world: World): World => withCluster(world, { controllers: { "kube-scheduler": m1 } });
+const seen = (plan: Planner, world: World, change: Change): FreshPlan => ({ world, change, due: plan(world, change) });
+
+/** The first step of the kind that the chain comes to, with what was seen right before it, and its planner. */
+function first(does: Step["do"], number = 0): { step: Step; plan: Planner; world: World; change: Change } {
+  const removed = removalPlanOf(4, [3]);
+  let world = removed.world;
+  const { change } = removed;
+  const found: { step: Step; plan: Planner; world: World; change: Change }[] = [];
+  for (const plan of planners(change))
+    for (let step = plan(world, change)[0]; step !== undefined; step = plan(world, change)[0]) {
+      if (step.do === does) found.push({ step, plan, world, change });
+      world = worldAfter(world, step);
+    }
+  return found[number] ?? assert.fail(`no step ${does}`);
+}
+const planners = (change: Change): Planner[] => [planAuthority, planDrain, ...change.removals.map(({ plan }) => plan)];
+
+describe("every step of a removal", () => {
+  it("is open as long as the hosts show it undone, and is not once they show it done", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const kinds = new Set<string>();
+    let now = handed(world);
+    for (const plan of planners(change))
+      for (let step = plan(now, change)[0]; step !== undefined; step = plan(now, change)[0]) {
+        kinds.add(step.do);
+        assert.equal(reasonUndone(step, seen(plan, now, change)), "the hosts show it undone", step.title);
+        now = worldAfter(now, step);
+        assert.equal(reasonUndone(step, seen(plan, now, change)), undefined, step.title);
+      }
+    for (const does of [
+      "balance",
+      "drain",
+      "disable-manifest",
+      "remove-member",
+      "edit",
+      "restart-master",
+      "delete-node",
+    ])
+      assert.ok(kinds.has(does), `${does} among ${[...kinds].join()}`);
+  });
+  it("of the same kind on another host says nothing about this one", () => {
+    const { step, plan, world, change } = first("restart-master");
+    const other: Step = { ...step, host: m0 };
+    const due = plan(world, change).filter((step) => step.do !== "restart-master" || step.host === m1);
+    assert.equal(reasonUndone(other, { world, change, due }), undefined);
+  });
+});
+
+describe("another master has come to lead the controllers since the plan was made", () => {
+  it("what is left is the same, in another order, and the restart whose answer was lost is found done", () => {
+    const { step, plan, world, change } = first("restart-master");
+    const restarts = (state: World): string[] =>
+      plan(state, change).flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
+    assert.deepEqual([step.host, ...restarts(world)], [m1, m1, m2, m0]);
+    const moved = withCluster(worldAfter(world, step), { controllers: { "kube-scheduler": m2 } });
+    assert.deepEqual(restarts(moved), [m0, m2]);
+    assert.equal(reasonUndone(step, seen(plan, moved, change)), undefined);
+    const last = plan(world, change).find((step) => step.do === "restart-master" && step.host === m2);
+    assert.equal(reasonUndone(last ?? assert.fail(), seen(plan, moved, change)), "the hosts show it undone");
+  });
+});
+
+describe("what the plan takes for granted is asked besides", () => {
+  const done = (does: Step["do"], spoil: (world: World) => World, number = 0): string | undefined => {
+    const { step, plan, world, change } = first(does, number);
+    return reasonUndone(step, seen(plan, spoil(worldAfter(handed(world), step)), change));
+  };
+  const same = (world: World): World => world;
+
+  it("a restarted API must be ready", () => {
+    const readiness = { ready: false, asked: "/healthz/ready", seen: "HTTP 500" };
+    assert.equal(done("restart-master", same), undefined);
+    assert.equal(
+      done("restart-master", (world) => withMaster(world, m1, { readiness })),
+      "its API is not ready (/healthz/ready: HTTP 500)",
+    );
+  });
+  it("flanneld must be active", () => {
+    assert.equal(
+      done("restart-flannel", (world) =>
+        withMaster(world, m0, ({ flanneld }) => ({ flanneld: flanneld && { ...flanneld, active: false } })),
+      ),
+      "flanneld is not active",
+    );
+  });
+  it("a master's etcd and API must have outlived flanneld's restart", () => {
+    const readiness = { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" };
+    assert.equal(done("restart-flannel", same), undefined);
+    assert.equal(
+      done("restart-flannel", (world) => withMaster(world, m0, { readiness })),
+      "its API is not ready (HTTP no answer)",
+    );
+    assert.equal(
+      done("restart-flannel", (world) => withMaster(world, m0, { etcd: undefined, etcdSeen: "nothing listens" })),
+      "its etcd is not healthy (nothing listens)",
+    );
+  });
+  it("the controllers' lease must be with another master, known by its name", () => {
+    for (const controllers of [{ "openshift-master-controllers": m0, "kube-scheduler": m3 }, {}])
+      assert.match(
+        done("disable-manifest", (world) => withCluster(world, { controllers })) ?? "",
+        /^the controllers' lease is with /,
+      );
+    // the API has none
+    assert.equal(
+      done("disable-manifest", (world) => withCluster(world, { controllers: {} }), 1),
+      undefined,
+    );
+  });
+  it("the load balancer's other servers must be UP", () => {
+    const host = first("balance").step.host;
+    assert.equal(
+      done("balance", (world) =>
+        withBalancer(world, host, ({ stats }) => ({
+          stats: stats?.map((row) => (row.server === "master1" ? { ...row, status: "DOWN" } : row)),
+        })),
+      ),
+      "not seen UP: master1",
+    );
+    assert.match(done("balance", (world) => withBalancer(world, host, { stats: undefined })) ?? "", /^not seen UP: /);
+  });
+  it("after a removal every member that stays must be well, and list it no more", () => {
+    assert.equal(
+      done("remove-member", (world) => withEtcd(world, { healthy: false, detail: "it does not commit" }, m1)),
+      `${m1}: it does not commit`,
+    );
+    const { step, plan, world, change } = first("remove-member");
+    assert.equal(reasonUndone(step, seen(plan, worldAfter(world, step), change)), undefined);
+    assert.match(reasonUndone(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
+  });
+  it("a host that cannot be asked shows nothing", () => {
+    const { step, world, change } = first("restart-master");
+    const due: Step[] = [];
+    assert.equal(
+      reasonUndone(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
+      "it cannot be asked",
+    );
+  });
+});

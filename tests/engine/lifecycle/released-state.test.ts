@@ -1,0 +1,69 @@
+/**
+ * States that the released commits wrote: each resource in them is what today's configuration declares, so that an
+ * update changes nothing. (On the lab, `states.test.ts` opens them with the engine.)
+ */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { parse } from "yaml";
+import { labHosts } from "../../../lab/cluster.ts";
+import { stackConfig } from "../../../lab/stack.ts";
+import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { engineProvider } from "../../../providers/engine/lifecycle/provider.ts";
+import type { Inputs } from "../../../providers/engine/lifecycle/resource-definition.ts";
+import type { Session } from "../../../providers/engine/lifecycle/session.ts";
+import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
+
+interface Resource {
+  readonly urn: string;
+  readonly type: string;
+  readonly inputs: Inputs;
+  readonly outputs: Inputs;
+}
+
+function storedBy(commit: string): Resource[] {
+  const file = join(import.meta.dirname, `../../fixtures/states/released-${commit}.json`);
+  const { checkpoint } = JSON.parse(readFileSync(file, "utf8")) as {
+    checkpoint: { latest: { resources: readonly Resource[] } };
+  };
+  return checkpoint.latest.resources.filter(({ type }) => type.startsWith("pulumi-nodejs:dynamic/openshift:"));
+}
+
+/** The lab's configuration, as it was when the state was written in another checkout. */
+function settingsAt(stored: readonly Resource[]): Settings {
+  const { config } = parse(stackConfig(labHosts(4))) as { config: Record<string, unknown> };
+  const asked = Object.fromEntries(
+    Object.entries(config).map(([key, value]) => [key.slice("openshift-masters:".length), value]),
+  );
+  const of = (type: string): Inputs => {
+    const { inputs = {} } = stored.find((resource) => resource.type.endsWith(`:${type}`)) ?? {};
+    return {
+      ...inputs,
+      ...Object.fromEntries(Object.entries(inputs).map(([key, value]) => [key.replace(/^__/, ""), value])),
+    };
+  };
+  return checkSettings({
+    ...asked,
+    backup: { ...(asked["backup"] as object), stamp: of("MasterBackup")["stamp"] },
+    inventory: { ...(asked["inventory"] as object), path: of("AnsibleInventory")["path"] },
+  });
+}
+const silent = { pages: { log: { command: {} }, isDue: () => undefined, note: () => undefined } } as unknown as Session;
+
+for (const commit of ["3785390", "ede7d90"])
+  describe(`a state of ${commit}`, () => {
+    const stored = storedBy(commit);
+    // these are not in those states: the first `up` creates them
+    const declared = declaredResources(settingsAt(stored)).filter(
+      ({ kind }) => !["Controllers", "MasterReturn"].includes(kind.type),
+    );
+    it("has these resources and no others", () => assert.equal(stored.length, declared.length));
+    for (const { kind, name, inputs } of declared)
+      it(`${kind.type} ${name}`, async () => {
+        const resource = stored.find(({ urn }) => urn.endsWith(`:${kind.type}::${name}`));
+        assert.ok(resource, `${stored.length} resources, and not this one`);
+        const { diff } = engineProvider(kind, () => silent);
+        assert.deepEqual(await diff?.("id", resource.outputs, inputs), { changes: false });
+      });
+  });

@@ -1,0 +1,365 @@
+/** What a session remembers of what it saw, on hosts that answer from a table. */
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import type { ChangedFacts } from "../../../providers/engine/lifecycle/fact-cache.ts";
+import { Session } from "../../../providers/engine/lifecycle/session.ts";
+import {
+  withLeaving,
+  withNodesLeaving,
+  withRetired,
+  withStaying,
+} from "../../../providers/engine/model/change-edits.ts";
+import { leavingHostNames, stayingAs } from "../../../providers/engine/model/change-hosts.ts";
+import type { Change, ExtraFacts } from "../../../providers/engine/model/world.ts";
+import { asMasters, asNodes } from "../../../providers/formats/roles.ts";
+import { checkSettings, declaredHosts } from "../../../providers/formats/settings.ts";
+import type { RemoteHost } from "../../../providers/remote/host/host.ts";
+import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
+import { removalPlansFor } from "../../../providers/resources/chain.ts";
+import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import {
+  balancerParts,
+  clusterParts,
+  inventoryText,
+  master,
+  masterParts,
+  mastersOf,
+  nodeParts,
+  probed,
+  probedAt,
+  settingsWith,
+} from "../../support/world.ts";
+
+const [m0, m3] = [master(0), master(3)];
+const node = (n: number): string => `node-${n}.example.com`;
+const four = mastersOf(4);
+
+const sessionFolder = mkdtempSync(join(tmpdir(), "session-"));
+const inventoryFile = join(sessionFolder, "hosts");
+writeFileSync(inventoryFile, inventoryText(3));
+after(() => rmSync(sessionFolder, { recursive: true }));
+
+/** A session whose hosts answer from the tables of a cluster from which master-3 was retired. */
+class PlayedSession {
+  readonly session: Session;
+  readonly change: Change;
+  asked: string[] = [];
+  running = 0;
+  most = 0;
+  /** Whose flannel still names the retired master. */
+  naming = "";
+  /** Hosts that have pods. */
+  withPods: readonly string[] = [];
+  readonly silent = new Set<string>();
+
+  /** Host → its answer when the lock is asked for. */
+  lockLine: (name: string) => string = () => "locked";
+
+  constructor(count: number, acknowledge: readonly string[] = []) {
+    const nodes = Object.fromEntries(Array.from({ length: count }, (_, n) => [node(n), { address: `10.1.1.${n}` }]));
+    const settings = checkSettings({
+      ...settingsWith(four),
+      nodes,
+      inventory: { path: inventoryFile },
+      backup: { archive: join(sessionFolder, "played") },
+      acknowledge,
+    });
+    const { [m3]: address = "", ...survivors } = four;
+    this.change = withLeaving(
+      withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings, survivors)),
+      asMasters({ [m3]: address }),
+    );
+    this.session = new Session(settings, sshDriver);
+    this.session.host = (name, address) =>
+      ({ name, address, ask: () => this.#answer(name), hold: () => this.#hold(name) }) as unknown as RemoteHost;
+  }
+  #hold(name: string): Promise<object> {
+    return Promise.resolve({ line: this.lockLine(name), lost: new Promise(() => undefined), release: () => undefined });
+  }
+  async #answer(name: string) {
+    this.asked.push(name);
+    const isNode = name.startsWith("node");
+    if (isNode) this.most = Math.max(this.most, (this.running += 1));
+    await new Promise((resolve) => setImmediate(resolve));
+    if (isNode) this.running -= 1;
+    if (this.silent.has(name)) throw new Error(`${name} is silent`);
+    return { code: 0, stdout: probed(this.#partsOf(name)), stderr: "", took: 1 };
+  }
+  #partsOf(name: string) {
+    if (name.startsWith("node")) return nodeParts(name, name === this.naming ? 4 : 3);
+    if (name.startsWith("lb")) return balancerParts(name, 3);
+    return { ...masterParts(Object.keys(four).indexOf(name), 3), ...clusterParts(3, this.withPods) };
+  }
+  /** Which nodes a look asks. */
+  async look(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {
+    this.asked = [];
+    const { world, change } = await this.session.look(this.change, new Set(retired), asks);
+    return {
+      world,
+      leaving: leavingHostNames(change),
+      nodes: this.asked.filter((name) => name.startsWith("node")),
+    };
+  }
+}
+
+// as the hosts' clocks have it
+beforeEach(() => mock.timers.enable({ apis: ["Date"], now: probedAt * 1000 }));
+afterEach(() => mock.timers.reset());
+
+describe("a master that is gone", () => {
+  const asks = async (acknowledge: readonly string[], seconds: number) => {
+    const seen = new PlayedSession(0, acknowledge);
+    seen.silent.add(m3);
+    await seen.look();
+    mock.timers.tick(seconds * 1000);
+    seen.session.forget();
+    const { world } = await seen.look();
+    assert.deepEqual(world.hosts[m3], { unreachable: `${m3} is silent` });
+    return seen.asked.filter((name) => name === m3).length;
+  };
+  it("is asked in every look", async () => assert.equal(await asks([], 1), 1));
+  it("is not asked again for five minutes where that is acknowledged", async () => {
+    assert.equal(await asks([`host-gone:${m3}`], 299), 0);
+    assert.equal(await asks([`host-gone:${m3}`], 300), 1);
+  });
+});
+
+describe("nodes", () => {
+  it("are all in the world, and looked at 20 at a time", async () => {
+    const seen = new PlayedSession(45);
+    const { world, nodes } = await seen.look();
+    assert.deepEqual([Object.keys(world.nodes).length, nodes.length, seen.most], [45, 45, 20]);
+  });
+  it("are not visited while the control plane is as it always was, but for one that leaves", async () => {
+    const seen = new PlayedSession(3);
+    const change = withNodesLeaving(withLeaving(seen.change, {}), asNodes({ [node(7)]: "10.1.1.7" }));
+    await seen.session.look(change, new Set(), ["nodes", "leftovers"]);
+    assert.deepEqual(
+      seen.asked.filter((name) => name.startsWith("node")),
+      [node(7)],
+    );
+    const { world } = await seen.session.look(withRetired(change, { [m3]: "192.168.55.21" }));
+    assert.equal(Object.keys(world.nodes).length, 3);
+  });
+  it("two looks at the same time ask each node once", async () => {
+    const seen = new PlayedSession(30);
+    await Promise.all([
+      seen.session.look(seen.change),
+      seen.session.look(withLeaving(seen.change, {}), new Set(), ["nodes", "undeclared"]),
+    ]);
+    assert.deepEqual([seen.asked.filter((name) => name.startsWith("node")).length, seen.most], [30, 20]);
+  });
+
+  const cases: [what: string, seconds: number, asks: readonly ExtraFacts[], asked: boolean][] = [
+    ["a moment later", 0, [], false],
+    ["a moment later, for somebody who asks for nodes", 0, ["nodes"], false],
+    ["minutes later", 599, [], false],
+    ["minutes later, for somebody who asks for nodes", 60, ["nodes"], true],
+    ["ten minutes later", 600, [], true],
+  ];
+  for (const [what, seconds, asks, asked] of cases)
+    it(`${what}: ${asked ? "asked anew" : "not asked again"}, masters are`, async () => {
+      const seen = new PlayedSession(2);
+      await seen.look();
+      mock.timers.tick(seconds * 1000);
+      seen.session.forget();
+      const { nodes, world } = await seen.look(asks);
+      assert.deepEqual([nodes.length, Object.keys(world.nodes).length], [asked ? 2 : 0, 2]);
+      assert.ok(seen.asked.includes(m0));
+    });
+  it("a step on a node: that one is asked again, whoever asks; a step that failed too", async () => {
+    const seen = new PlayedSession(3);
+    await seen.look();
+    await seen.session.step(() => Promise.resolve(), node(1));
+    assert.deepEqual((await seen.look()).nodes, [node(1)]);
+    await assert.rejects(seen.session.step(() => Promise.reject(new Error("no")), node(2)));
+    assert.deepEqual((await seen.look()).nodes, [node(2)]);
+    await seen.session.step(() => Promise.resolve(), m0);
+    assert.deepEqual((await seen.look()).nodes, []);
+  });
+  it("one that does not answer does not cost every look a time-out", async () => {
+    const seen = new PlayedSession(2);
+    seen.silent.add(node(1));
+    const { world } = await seen.look();
+    assert.deepEqual(world.nodes[node(1)], { unreachable: `${node(1)} is silent` });
+    seen.session.forget();
+    assert.deepEqual((await seen.look()).nodes, []);
+    mock.timers.tick(60_000);
+    assert.deepEqual((await seen.look(["nodes"])).nodes, [node(0), node(1)]);
+  });
+});
+
+describe("after a step", () => {
+  const balancers = Object.keys(settingsWith(four).loadBalancers);
+  const [lb0 = ""] = balancers;
+  // the cluster is asked on the first master that stays
+  const cluster = m0;
+  const everything = [...Object.keys(four), ...balancers, cluster];
+  const cases: [changes: ChangedFacts, host: string, asked: readonly string[]][] = [
+    ["nothing", lb0, []],
+    ["host", lb0, [lb0]],
+    ["host", m3, [m3]],
+    ["cluster", m3, [cluster]],
+    ["host and cluster", m3, [m3, cluster]],
+    ["members", m3, Object.keys(four)],
+    ["everything", lb0, everything],
+  ];
+  for (const [changes, host, asked] of cases)
+    it(`on ${host} that changes ${changes}: that is asked anew`, async () => {
+      const seen = new PlayedSession(1);
+      await seen.look();
+      await seen.session.step(() => Promise.resolve(), host, changes);
+      await seen.look();
+      assert.deepEqual(seen.asked.toSorted(), asked.toSorted());
+    });
+  it("during one that does not say what it changes, a look asks everything anew", async () => {
+    const seen = new PlayedSession(1);
+    await seen.look();
+    await seen.session.step(() => seen.look(), m0);
+    assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
+  });
+  it("one that says so begins with what is known; what it saw itself is outdated at its end", async () => {
+    const seen = new PlayedSession(1);
+    await seen.look();
+    await seen.session.step(() => seen.look(), m3, "host");
+    assert.deepEqual(seen.asked, []);
+    await seen.look();
+    assert.deepEqual(seen.asked, [m3]);
+  });
+  it("the budgets are the cluster's: a step on a host leaves them, one in the cluster does not", async () => {
+    const seen = new PlayedSession(1);
+    seen.withPods = [m3];
+    const { budgets } = (await seen.look(["budgets"])).world;
+    assert.ok(budgets);
+    await seen.session.step(() => Promise.resolve(), m3, "host");
+    assert.equal((await seen.look(["budgets"])).world.budgets, budgets);
+    await seen.session.step(() => Promise.resolve(), m3, "cluster");
+    assert.notEqual((await seen.look(["budgets"])).world.budgets, budgets);
+  });
+  it("what no step has outdated serves for a minute", async () => {
+    const seen = new PlayedSession(1);
+    await seen.look();
+    mock.timers.tick(59_000);
+    await seen.look();
+    assert.deepEqual(seen.asked, []);
+    mock.timers.tick(1000);
+    await seen.look();
+    assert.deepEqual(seen.asked.toSorted(), everything.toSorted());
+  });
+});
+
+describe("a host that was retired earlier", () => {
+  it("is not visited, and out of the change, when nothing names it", async () => {
+    const seen = new PlayedSession(2);
+    const { leaving } = await seen.look([], [m3]);
+    assert.deepEqual([leaving, seen.asked.includes(m3)], [[], false]);
+  });
+  it("is in the change while a node's flannel names it, however silent it is itself", async () => {
+    const seen = new PlayedSession(2);
+    seen.silent.add(m3);
+    seen.naming = node(1);
+    const { leaving, world } = await seen.look(["nodes"], [m3]);
+    assert.deepEqual([leaving, world.hosts[m3]], [[m3], { unreachable: `${m3} is silent` }]);
+    assert.deepEqual(
+      planFlannel(world, seen.change).map(({ do: what, host, apart }) => [what, host, apart]),
+      [
+        ["edit", node(1), true],
+        ["restart-flannel", node(1), true],
+      ],
+    );
+    assert.deepEqual(judge(world, seen.change, stayingAs(seen.change, "master")).refusals, []);
+  });
+});
+
+describe("what was seen in the 30 s before the lock was taken", () => {
+  const cases: [what: string, line: (name: string) => string, isAskedAnew: boolean][] = [
+    ["stands if no run has had the lock for a day", () => "locked 86400", false],
+    ["is asked anew if a run had it in that time", () => "locked 20", true],
+    ["is asked anew if a run had it on one master only", (name) => (name === m0 ? "locked 20" : "locked 86400"), true],
+    ["is asked anew if whole seconds cannot tell", () => "locked 31", true],
+    ["is asked anew if a host's clock was set back", () => "locked -3600", true],
+    ["is asked anew if the hosts do not say", () => "locked", true],
+  ];
+  for (const [what, line, isAskedAnew] of cases)
+    it(what, async () => {
+      const seen = new PlayedSession(0);
+      seen.lockLine = line;
+      await seen.look();
+      mock.timers.tick(30_000);
+      await seen.session.permit(seen.change);
+      await seen.look();
+      await seen.session.close();
+      assert.equal(seen.asked.includes(m3), isAskedAnew);
+    });
+});
+
+describe("the permit to change something", () => {
+  const archive = join(sessionFolder, "archive");
+  const transcript = join(archive, "transcript.jsonl");
+  const entries = () =>
+    readFileSync(transcript, "utf8")
+      .split("\n")
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as RecordEntry);
+  /** The locks that were asked for, with what the transcript held then. */
+  const permitted = (line = "locked") => {
+    const session = new Session(checkSettings({ ...settingsWith(four), backup: { archive } }), sshDriver);
+    const asked: string[] = [];
+    const hold = () => {
+      asked.push(readFileSync(transcript, "utf8"));
+      return Promise.resolve({ line, lost: new Promise(() => undefined), release: () => undefined });
+    };
+    session.host = (name, address) => ({ name, address, hold }) as unknown as RemoteHost;
+    const { [m3]: address = "", ...survivors } = four;
+    return {
+      session,
+      asked,
+      permit: () =>
+        session.permit(withLeaving(withStaying({ hosts: {} }, asMasters(survivors)), asMasters({ [m3]: address }))),
+    };
+  };
+  beforeEach(() => {
+    rmSync(archive, { recursive: true, force: true });
+  });
+
+  it("begins the run's record, once, when the lock is held and before anything else", async () => {
+    const { session, asked, permit } = permitted();
+    assert.equal(existsSync(transcript), false, "who only looks has no record");
+    await Promise.all([permit(), permit()]);
+    await permit();
+    assert.deepEqual(asked, ["", "", ""], "the locks of three masters, and nothing written");
+    const [first, ...more] = entries();
+    assert.ok(first?.kind === "run" && first.state === "begin" && more.length === 0);
+    assert.deepEqual([first.run, first.leaves, first.stays.length], [session.run, [m3], 3]);
+    await session.close();
+    assert.deepEqual(
+      entries().map(({ kind, state }) => `${kind} ${state}`),
+      ["run begin", "run end"],
+    );
+  });
+  it("is refused before any lock is asked for when the transcript cannot be written", async () => {
+    mkdirSync(transcript, { recursive: true });
+    const { session, asked, permit } = permitted();
+    await assert.rejects(permit(), { name: "Refusal", message: /transcript\.jsonl.*nothing was touched/ });
+    assert.deepEqual(asked, []);
+    await session.close();
+  });
+  it("a run that another one keeps out has no line", async () => {
+    const { session, permit } = permitted("held by run x");
+    mock.timers.reset();
+    mock.timers.enable({ apis: ["Date", "setTimeout"] });
+    const refused = assert.rejects(permit(), { name: "Refusal", message: /another run works on this cluster/ });
+    for (let n = 0; n < 100; n += 1) {
+      mock.timers.tick(2000);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await refused;
+    await session.close();
+    assert.equal(readFileSync(transcript, "utf8"), "");
+  });
+});

@@ -1,0 +1,25 @@
+/** A step's own query of the cluster: a missing answer must not look like an empty list. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { queryEndpoints, queryNodes, queryPods } from "../../../providers/engine/lifecycle/step-context.ts";
+import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
+
+const parts = clusterParts(4, [master(3)]);
+const queries = {
+  nodes: (context: StepContext) => queryNodes(context, master(0)),
+  endpoints: async (context: StepContext) => (await queryEndpoints(context, master(0))).addresses,
+  [`pods:${master(3)}`]: (context: StepContext) => queryPods(context, master(0), master(3)),
+};
+
+function answering(stdout: string): StepContext {
+  const session = { host: () => ({ ask: () => Promise.resolve({ code: 0, stdout }) }) };
+  return { session, change: changeWithout(4, [3]) } as unknown as StepContext;
+}
+
+for (const [part, query] of Object.entries(queries))
+  it(`the query for ${part} needs only that part, and fails without it`, async () => {
+    assert.notEqual((await query(answering(probed({ [part]: parts[part] ?? "" })))).length, 0);
+    await assert.rejects(query(answering("")), /could not be asked through master-0.*no answer/);
+    await assert.rejects(query(answering(probed({ [part]: ["Forbidden", 1] }))), /Forbidden/);
+  });

@@ -1,0 +1,43 @@
+/** For sessions that are no sessions: nothing is written down, and no journal waits. */
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { RunRecord } from "../../../providers/remote/record/run-record.ts";
+
+export type Unrecorded = Pick<RunRecord, "step" | "ended" | "leftBehind" | "readBack" | "require">;
+
+export const silentRecord: Unrecorded = {
+  step: (_place, _step, work) => work(),
+  ended: () => undefined,
+  leftBehind: () => undefined,
+  readBack: () => undefined,
+  require: () => undefined,
+};
+
+/** What a resource tells it, one line each. */
+export function toldRecord(messages: string[]): Unrecorded {
+  return {
+    ...silentRecord,
+    step: (place, { host }, work) => {
+      messages.push(`${place.resource} ${place.number}/${place.of} ${host}`);
+      return work();
+    },
+    ended: (resource, error) => messages.push(`${resource} ${error instanceof Error ? error.message : "done"}`),
+    leftBehind: (resource, host, why) => messages.push(`${resource} left ${host}: ${why}`),
+    readBack: (resource, { host }) => messages.push(`${resource} read back ${host}`),
+  };
+}
+
+/** They learn as a session does. */
+export class Learning {
+  readonly driver = sshDriver;
+  learnt: LearntFacts = nothingLearnt;
+  learn(more: Partial<LearntFacts>): void {
+    this.learnt = { ...this.learnt, ...more };
+  }
+}
+
+export const noConnections = () => ({
+  stats: { connections: 2, commands: 7 },
+  sentTo: new Map<string, number>(),
+  tellJournals: () => Promise.resolve(),
+});

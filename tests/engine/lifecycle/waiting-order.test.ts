@@ -1,0 +1,141 @@
+/** Which resources wait for which, and what must not depend on the order of those that run at the same time. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import {
+  declaredResources,
+  requireWholeRun,
+  waitingOrder,
+} from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
+import type { Session } from "../../../providers/engine/lifecycle/session.ts";
+import { balancerTurns } from "../../../providers/engine/model/balancer-order.ts";
+import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
+import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
+import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";
+
+type BalancerSort = "reloads" | "restarts" | "command";
+
+/** The load balancers are called lb-0, lb-1, … */
+function settingsWithBalancers(sorts: readonly BalancerSort[]): Settings {
+  const entries = sorts.map((sort, n): [string, object] => [
+    `lb-${n}`,
+    sort === "command"
+      ? { kind: "command", set: "./set.sh", verify: "./verify.sh" }
+      : { address: `192.168.55.${100 + n}`, restart: sort === "restarts" },
+  ]);
+  return checkSettings({ ...settingsWith(mastersOf(4)), loadBalancers: Object.fromEntries(entries) });
+}
+const poolLabel = (n: number): string => `LoadBalancerPool lb-${n}`;
+const allAwaited = (order: ReadonlyMap<string, readonly string[]>, label: string): string[] =>
+  (order.get(label) ?? []).flatMap((other) => [other, ...allAwaited(order, other)]);
+
+describe("the turns of load balancers", () => {
+  const cases: [what: string, sorts: BalancerSort[], turns: string][] = [
+    ["none", [], ""],
+    ["the first goes alone", ["reloads", "reloads"], "0 1"],
+    ["later haproxies go together", ["reloads", "reloads", "reloads", "reloads"], "0 123"],
+    ["one that restarts goes alone", ["reloads", "reloads", "restarts", "reloads", "reloads"], "0 1 2 34"],
+    ["so does each command", ["reloads", "command", "command", "reloads"], "0 1 2 3"],
+  ];
+  for (const [what, sorts, turns] of cases)
+    it(what, () => {
+      const settings = settingsWithBalancers(sorts);
+      const found = balancerTurns(Object.keys(settings.loadBalancers), settings);
+      assert.equal(found.map((turn) => turn.join("").replaceAll("lb-", "")).join(" "), turns);
+    });
+});
+
+describe("who waits for whom", () => {
+  it("the snapshot goes beside the backup, the controllers beside the load balancers", () =>
+    assert.deepEqual([...waitingOrder(settingsWithBalancers(["reloads", "reloads", "reloads"]))].slice(0, 10), [
+      ["Preflight", []],
+      ["MasterBackup", ["Preflight"]],
+      ["EtcdSnapshot", ["Preflight"]],
+      ["CertificateAuthority", ["MasterBackup", "EtcdSnapshot"]],
+      ["Controllers", ["CertificateAuthority"]],
+      [poolLabel(0), ["CertificateAuthority"]],
+      [poolLabel(1), [poolLabel(0)]],
+      [poolLabel(2), [poolLabel(0)]],
+      ["NodeDrain", ["Controllers", poolLabel(1), poolLabel(2)]],
+      ["StaticPods", ["NodeDrain"]],
+    ]));
+
+  it("without load balancers, the drain waits for the controllers", () =>
+    assert.deepEqual(waitingOrder(settingsWithBalancers([])).get("NodeDrain"), ["Controllers"]));
+
+  it("with any load balancers: nothing is changed before both backups, and from the drain on each waits for all", () => {
+    const sort = fc.constantFrom<BalancerSort>("reloads", "restarts", "command");
+    fc.assert(
+      fc.property(fc.array(sort, { maxLength: 6 }), (sorts) => {
+        const order = waitingOrder(settingsWithBalancers(sorts));
+        const labels = [...order.keys()];
+        const drain = labels.indexOf("NodeDrain");
+        assert.ok(labels.indexOf("EtcdMembership") > drain);
+        assert.deepEqual(labels.slice(drain - sorts.length, drain), [...sorts.keys()].map(poolLabel));
+        for (const [at, label] of labels.entries()) {
+          const awaited = new Set(allAwaited(order, label));
+          if (at > 2) assert.ok(awaited.has("MasterBackup") && awaited.has("EtcdSnapshot"), label);
+          if (at >= drain) assert.deepEqual(awaited, new Set(labels.slice(0, at)), label);
+        }
+      }),
+      { seed: 311, numRuns: 100 },
+    );
+  });
+});
+
+describe("a run that has to be whole", () => {
+  const settings = settingsWithBalancers(["reloads", "reloads", "reloads", "command"]);
+  const backedUp = ["Preflight", "MasterBackup", "EtcdSnapshot", "CertificateAuthority"];
+  const check = (label: string, checked: readonly string[]): void =>
+    requireWholeRun(
+      { settings, pages: { log: { hasEngine: true } }, learnt: { checked } } as unknown as Session,
+      label,
+    );
+
+  it("does not miss what only runs beside a resource", () => {
+    check("EtcdSnapshot", ["Preflight"]);
+    check(poolLabel(0), backedUp);
+    check(poolLabel(2), [...backedUp, poolLabel(0)]);
+  });
+  it("nor an administrator's command, which this provider never checks", () =>
+    check("NodeDrain", [...backedUp, "Controllers", ...[0, 1, 2].map(poolLabel)]));
+  it("misses all that a resource waits for, directly or not", () => {
+    assert.throws(
+      () => check("CertificateAuthority", ["Preflight", "MasterBackup"]),
+      /leaves out EtcdSnapshot, without/,
+    );
+    assert.throws(
+      () => check("NodeDrain", ["Preflight", "EtcdSnapshot", "CertificateAuthority", poolLabel(0), poolLabel(2)]),
+      /leaves out MasterBackup, Controllers, LoadBalancerPool lb-1, without/,
+    );
+  });
+});
+
+it("the plan, its details and its hash are the same in whichever order the resources were checked", async () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const resources = declaredResources(change.settings).map(({ kind, inputs }) => ({
+    kind,
+    label: resourceLabel(kind, inputs),
+    steps: kind.plan(world, change, inputs),
+  }));
+  async function pageAfter(checked: typeof resources): Promise<string> {
+    let shown = "";
+    const page = (text: string): Promise<void> => Promise.resolve(void (shown = text));
+    const log = { hasEngine: true, command: { diff: true }, page };
+    const pages = new RunPages("/nonexistent");
+    Object.assign(pages, { previews: true, log });
+    for (const { kind, label, steps } of checked) {
+      pages.planned(kind, label, steps, true);
+      for (const { title } of steps) pages.detail(label, title);
+    }
+    assert.equal(
+      await pages.showPlan(world, change, mastersOf(4), [...waitingOrder(change.settings).keys()]),
+      undefined,
+    );
+    return shown;
+  }
+  const inOrder = await pageAfter(resources);
+  assert.match(inOrder, /^\[MasterBackup\] [^]*^\[EtcdSnapshot\] [^]*^ +plan \w{4}-\w{4}-\w{4}$/m);
+  assert.equal(await pageAfter(resources.toReversed()), inOrder);
+});

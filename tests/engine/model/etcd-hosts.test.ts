@@ -1,0 +1,166 @@
+/** Etcd on hosts that are no masters, on all of them or on some: adopted, and the whole retirement of a master. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { withSeenNames } from "../../../providers/engine/model/host-names.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { asMasters } from "../../../providers/formats/roles.ts";
+import { checkSettings, declaredHosts } from "../../../providers/formats/settings.ts";
+import { removalPlansFor } from "../../../providers/resources/chain.ts";
+import { planSnapshot } from "../../../providers/resources/etcd-snapshot/plan.ts";
+import {
+  type EtcdHosts,
+  clientUrlsOn,
+  etcdAddress,
+  etcdHost,
+  etcdHostLines,
+  mixed,
+  singleMember,
+  threeApart,
+  worldWithEtcdOn,
+} from "../../support/etcd-hosts-world.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { master, masterAddress, mastersOf, memberIdOf, settingsWith, worldAfter } from "../../support/world.ts";
+
+const count = 4;
+const numbers = [0, 1, 2, 3];
+
+function seen(places: EtcdHosts, leaving: readonly number[], acknowledge: readonly string[] = [], declared = true) {
+  const pick = (stays: boolean) =>
+    Object.fromEntries(numbers.filter((n) => leaving.includes(n) !== stays).map((n) => [master(n), masterAddress(n)]));
+  const settings = checkSettings({
+    ...settingsWith(pick(true), acknowledge),
+    ...(declared && { etcd: { hosts: etcdHostLines(places) } }),
+  });
+  const world = worldWithEtcdOn(places, leaving, declared);
+  const change: Change = withLeaving(
+    withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings, pick(true))),
+    asMasters(pick(false)),
+  );
+  return { world, change: withSeenNames(world, change) };
+}
+
+const refusalsTold = (world: World, change: Change, before?: Record<string, string>): string[] => {
+  const { refusals, passing } = judge(world, change, before);
+  return [...refusals, ...passing];
+};
+
+/** Every step of the chain, each on what the hosts show after the one before. */
+function carriedOut(world: World, change: Change): { steps: (readonly [string, Step])[]; then: World } {
+  let then = world;
+  const steps = declaredResources(change.settings).flatMap(({ kind, inputs }) =>
+    kind.plan(then, change, inputs).map((step) => {
+      then = worldAfter(then, step);
+      return [kind.type, step] as const;
+    }),
+  );
+  return { steps, then };
+}
+const left = (world: World, change: Change): Step[] => change.removals.flatMap(({ plan }) => plan(world, change));
+
+function staysAsItIs(places: EtcdHosts): void {
+  const { world, change } = seen(places, [3]);
+  assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
+  const { steps, then } = carriedOut(world, change);
+  assert.ok(!steps.some(([type]) => type === "EtcdMembership"));
+  assert.deepEqual(left(then, change), []);
+}
+
+describe("etcd on hosts of its own", () => {
+  it("is adopted, and its snapshot comes from one of them", () => {
+    const { world, change } = seen(threeApart, []);
+    assert.deepEqual(refusalsTold(world, change), []);
+    const steps = planSnapshot(world, change);
+    assert.deepEqual(
+      steps.map(({ do: what, host }) => `${what} ${host}`),
+      [...threeApart.map((host) => `backup ${host}`), `snapshot ${etcdHost(2)}`],
+    );
+    assert.match(steps.at(-1)?.commands?.[0] ?? "", new RegExp(`--endpoints https://${etcdAddress(2)}:2379 `));
+  });
+
+  it("keeps all its members when a master leaves: nothing of it changes", () => {
+    const { world, change } = seen(threeApart, [3]);
+    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
+    const { steps, then } = carriedOut(world, change);
+    const types = new Set(steps.map(([type]) => type));
+    assert.ok(types.has("StaticPods") && types.has("MasterConfig") && types.has("NodeRemoval"));
+    for (const type of ["EtcdMembership", "FlannelNetwork", "CertificateAuthority"]) assert.ok(!types.has(type), type);
+    assert.deepEqual(left(then, change), []);
+  });
+
+  it("keeps etcd's authority when the first master leaves; OpenShift's serial goes along", () => {
+    const { world, change } = seen(threeApart, [0]);
+    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
+    const { steps, then } = carriedOut(world, change);
+    const handed = steps.flatMap(([, step]) => (step.do === "hand-over" ? [`${step.authority} ${step.host}`] : []));
+    assert.deepEqual(
+      handed,
+      [1, 2, 3].map((n) => `openshift ${master(n)}`),
+    );
+    assert.deepEqual(left(then, change), []);
+  });
+
+  it("is asked for by name where nobody has declared it", () => {
+    const { world, change } = seen(threeApart, [], [], false);
+    assert.deepEqual(refusalsTold(world, change), [
+      `no master runs a member of etcd, and theirs is at ${clientUrlsOn(threeApart).join(", ")}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
+    ]);
+  });
+
+  it("an ill member stops a removal, on whichever host it is", () => {
+    const { world, change } = seen(threeApart, [3]);
+    const facts = world.hosts[etcdHost(1)] as MasterFacts;
+    const ill = {
+      ...facts,
+      etcd: facts.etcd && { ...facts.etcd, healthy: false, detail: "context deadline exceeded" },
+    };
+    const masters = { ...world.hosts, [etcdHost(1)]: ill };
+    assert.match(
+      refusalsTold({ ...world, hosts: masters }, change, mastersOf(count)).join("\n"),
+      /the etcd member on etcd-1\.example\.com is not healthy \(context deadline exceeded\): .*; repair it first/,
+    );
+  });
+
+  it("two masters are few, however many members there are", () => {
+    const { world, change } = seen(threeApart, [2, 3]);
+    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), [
+      "2 masters are left: acknowledge `below-three-masters` to accept it",
+    ]);
+  });
+});
+
+describe("etcd on two of four masters and one other host", () => {
+  it("a master without a member leaves: nothing of etcd changes", () => staysAsItIs(mixed));
+
+  it("a master with a member leaves: it is removed, and the other host's etcd.conf names it no more", () => {
+    const risks = ["below-three-masters", "even-members"];
+    const { world, change } = seen(mixed, [1], risks);
+    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), []);
+    const { steps, then } = carriedOut(world, change);
+    const hostSteps = steps.flatMap(([type, step]) => (type === "EtcdMembership" ? [step] : []));
+    const removed = hostSteps.flatMap((step) => (step.do === "remove-member" ? [step.member] : []));
+    assert.deepEqual(removed, [memberIdOf(1)]);
+    const edits = hostSteps.filter((step) => step.do === "edit").map(({ host }) => host);
+    assert.deepEqual(edits, [master(0), etcdHost(2)]);
+    assert.deepEqual(left(then, change), []);
+  });
+});
+
+describe("etcd on one of four masters", () => {
+  it("is adopted as it is", () => {
+    const { world, change } = seen(singleMember, []);
+    assert.deepEqual(refusalsTold(world, change), []);
+  });
+
+  it("a master without a member leaves: nothing of etcd changes", () => staysAsItIs(singleMember));
+
+  it("its master cannot leave", () => {
+    const { world, change } = seen(singleMember, [0]);
+    assert.deepEqual(refusalsTold(world, change, mastersOf(count)), [
+      "etcd runs on master-0.example.com alone: let openshift-ansible add members on hosts that stay, run `pulumi up`, and retire then",
+    ]);
+  });
+});

@@ -1,0 +1,261 @@
+/**
+ * Who is who: hosts with other names in the cluster, in etcd and for themselves, and the whole retirement of one of
+ * them.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { type BalancerFacts, balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { type HostAddresses, isReachable } from "../../../providers/cluster/host/facts.ts";
+import { inventoryFiles } from "../../../providers/cluster/inventory/facts.ts";
+import { type MasterFacts, masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { withHostNames, withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { type HostNames, hostNamesOf, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import { withDeclaredNames, withSeenNames } from "../../../providers/engine/model/host-names.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { type ClusterHost, asMasters } from "../../../providers/formats/roles.ts";
+import { checkSettings } from "../../../providers/formats/settings.ts";
+import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import {
+  balancerAddresses,
+  balancerParts,
+  clusterParts,
+  haproxyText,
+  healthyWorld,
+  inventoryOfFile,
+  inventoryText,
+  master,
+  masterAddress,
+  masterParts,
+  mastersOf,
+  probed,
+  removalPlanOf,
+  settingsWith,
+  withCluster,
+  worldAfter,
+} from "../../support/world.ts";
+
+const count = 4;
+const all = [0, 1, 2, 3];
+
+interface NamesOfHosts {
+  /** As the configuration has it. */
+  readonly declared: (n: number) => string;
+  /** As the cluster has it. */
+  readonly node: (n: number) => string;
+  /** As `hostname` says it; `hostname -f` is `master-N.example.com`, as etcd has it. */
+  readonly hostname?: (n: number) => string;
+  /** A line of the inventory. */
+  readonly line?: (n: number) => string;
+}
+
+/** A healthy cluster of these names, as the hosts show themselves. */
+function seen(leaving: readonly number[], names: NamesOfHosts, called: Record<string, HostNames> = {}) {
+  const { declared, node, hostname = master, line = master } = names;
+  const { settings, removals } = removalPlanOf(count, []).change;
+  const hosts = (some: readonly number[]): HostAddresses =>
+    Object.fromEntries(some.map((n) => [declared(n), masterAddress(n)]));
+  const staying = hosts(all.filter((n) => !leaving.includes(n)));
+  const parts = clusterParts(count, leaving.map(master));
+  const nodes = all.reduce(
+    (text, n) => text.replace(`${master(n)}|`, `${node(n)}|`),
+    (parts["nodes"] as readonly [string, number])[0],
+  );
+  const world = healthyWorld(count, leaving.map(master));
+  const masters = all.map((n) => {
+    const facts = world.hosts[master(n)];
+    assert.ok(isReachable(facts));
+    return [declared(n), { ...facts, identity: { ...facts.identity, hostname: hostname(n), fullName: master(n) } }];
+  });
+  const { lb } = { lb: inventoryText(count).split("[lb]")[1] ?? "" };
+  const groups = ["masters", "etcd", "nodes"].map((group) => `[${group}]\n${all.map((n) => `${line(n)}\n`).join("")}`);
+  const raw = clusterFacts(probed({ ...parts, nodes: [nodes, 0] }));
+  const pods = Object.fromEntries(leaving.map((n) => [declared(n), raw.pods[master(n)] ?? []]));
+  const change: Change = withHostNames(
+    withLeaving(
+      withStaying(
+        { hosts: {}, settings: { ...settings, ...checkSettings(settingsWith(staying)) }, removals },
+        asMasters(staying),
+      ),
+      asMasters(hosts(leaving)),
+    ),
+    called,
+  );
+  const state: World = {
+    ...world,
+    hosts: Object.fromEntries(masters) as World["hosts"],
+    cluster: { ...raw, pods },
+    inventory: inventoryOfFile("/srv/stack/hosts", `${groups.join("\n")}\n[lb]${lb.split("\n[nodes]")[0] ?? ""}\n`),
+  };
+  const known = withSeenNames(state, change);
+  return { world: { ...state, cluster: withDeclaredNames(state.cluster, known) }, change: known, before: hosts(all) };
+}
+
+const namings: Readonly<Record<string, NamesOfHosts>> = {
+  "Nodes with short names, declared by them": {
+    declared: (n) => `master-${n}`,
+    node: (n) => `master-${n}`,
+    hostname: (n) => `master-${n}`,
+  },
+  "Nodes with short names, declared by the full ones": {
+    declared: master,
+    node: (n) => `master-${n}`,
+    hostname: (n) => `master-${n}`,
+  },
+  "Nodes named by the cloud, declared by the inventory's names": {
+    declared: master,
+    node: (n) => `ip-${masterAddress(n).replaceAll(".", "-")}.eu-west-1.compute.internal`,
+  },
+  "names of the inventory alone, with ansible_host": {
+    declared: (n) => `ocp-m${n}`,
+    node: (n) => `ocp-m${n}.internal`,
+    line: (n) => `ocp-m${n} ansible_host=${masterAddress(n)}`,
+  },
+};
+
+for (const [shape, names] of Object.entries(namings))
+  describe(shape, () => {
+    it("is adopted", () => {
+      const { world, change } = seen([], names);
+      assert.deepEqual(judge(world, change, undefined).refusals, []);
+      const { passing, notes } = judge(world, change, undefined);
+      assert.deepEqual(passing, []);
+      assert.doesNotMatch(notes.join(), /is not declared/);
+      const isOther = names.declared(1) !== names.node(1);
+      assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
+    });
+    it("4→3: nothing is refused, and nothing that OpenShift reads names the host afterwards", () => {
+      const { world, change, before } = seen([3], names, hostNamesOf(seen([], names).change));
+      assert.deepEqual(judge(world, change, before).refusals, []);
+      const steps = [planDrain, ...change.removals.map(({ plan }) => plan)].flatMap((plan) => plan(world, change));
+      const commands = steps.flatMap((step) => step.commands ?? []).join("\n");
+      assert.match(commands, new RegExp(`oc adm drain ${names.node(3)} `));
+      assert.match(commands, new RegExp(`oc delete node ${names.node(3)}$`, "m"));
+      const then = change.removals.reduce(
+        (state, { plan }) => plan(state, change).reduce((now, step) => worldAfter(now, step), state),
+        world,
+      );
+      for (const n of [0, 1, 2]) {
+        const facts = then.hosts[names.declared(n)];
+        assert.ok(isReachable(facts));
+        const { masterConfig, masterEnv, flanneld, etcdConf } = facts.files;
+        for (const file of [masterConfig, masterEnv, flanneld, etcdConf])
+          assert.doesNotMatch(file?.text ?? assert.fail(), /master-3|ocp-m3|192\.168\.55\.21\b/, file?.path);
+      }
+      assert.ok(isReachable(then.inventory));
+      for (const { text } of inventoryFiles(then.inventory)) assert.doesNotMatch(text, /master-3|ocp-m3/);
+      assert.deepEqual(
+        change.removals.flatMap(({ plan }) => plan(then, change)),
+        [],
+      );
+    });
+  });
+
+it("a host that leaves, and is not known by the name that the cluster has for it: refused", () => {
+  const { world, change, before } = seen([3], {
+    declared: master,
+    node: (n) => `cloud-${n}`,
+  });
+  assert.deepEqual(judge(world, change, before).refusals, [
+    "master-3.example.com leaves, and the cluster has its address, 192.168.55.21, under another name, cloud-3: put its line back and run `pulumi up`, which learns that name; then delete the line again",
+  ]);
+});
+
+it("two Nodes that a host may be: refused, with both; that which it was before is taken without asking", () => {
+  const names: NamesOfHosts = {
+    declared: (n) => `ocp-m${n}`,
+    node: (n) => `master-${n}`,
+    hostname: (n) => `master-${n}`,
+  };
+  const stale = "master-3.example.com";
+  const with2 = (called?: Record<string, HostNames>) => {
+    const { world, change, before } = seen([], names, called);
+    assert.ok(isReachable(world.cluster));
+    const raw = world.cluster.nodes.map(({ called: nodeName, ...node }) => ({ ...node, name: nodeName ?? node.name }));
+    const old = { name: stale, unschedulable: false, ready: false, address: masterAddress(3) };
+    const cluster = { ...world.cluster, nodes: [...raw, old] };
+    const known = withSeenNames({ ...world, cluster }, withHostNames(change, called ?? {}));
+    return judge({ ...world, cluster: withDeclaredNames(cluster, known) }, known, called && before).refusals;
+  };
+  assert.deepEqual(with2(), [
+    `ocp-m3 may be any of 2 Nodes: master-3 (${masterAddress(3)}, Ready), ${stale} (${masterAddress(3)}, NotReady); \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
+  ]);
+  assert.deepEqual(with2(hostNamesOf(seen([], names).change)), []);
+});
+
+describe("APIs and load balancers on port 443, the controllers on 8444 as ever", () => {
+  const on443 = (text: string): string => text.replaceAll(":8443", ":443");
+  const hosts = (leaving: readonly number[]) => {
+    const { world, change } = removalPlanOf(count, leaving);
+    const masters = all.map((n): [string, MasterFacts] => {
+      const parts = masterParts(n, count);
+      const started = (parts["started"] as string).replace(/^8443 /m, "443 ");
+      return [master(n), masterFacts(probed({ ...parts, "api-port": "443", started }))];
+    });
+    const balancers = Object.keys(balancerAddresses).map((name): [string, BalancerFacts] => {
+      const text = on443(haproxyText(count, name.startsWith("lb-1")));
+      const parts = { ...balancerParts(name, count), "config:1": text };
+      return [name, { ...balancerFacts(probed(parts), "/etc/haproxy/haproxy.cfg"), api: `${name}:443` }];
+    });
+    const state = { ...world, hosts: Object.fromEntries(masters), balancers: Object.fromEntries(balancers) };
+    return { world: state, change: withSeenNames(state, change) };
+  };
+  it("is adopted", () => {
+    const { world, change } = hosts([]);
+    const { refusals, passing } = judge(world, change, undefined);
+    assert.deepEqual([...refusals, ...passing], []);
+  });
+  it("4→3: the API goes off at its own port, and the others are out of the pools while they restart", () => {
+    const { world, change } = hosts([3]);
+    const { refusals, passing } = judge(world, change, mastersOf(count));
+    assert.deepEqual([...refusals, ...passing], []);
+    const steps = change.removals.flatMap(({ plan }) => plan(world, change));
+    assert.deepEqual(
+      steps.flatMap((step) => (step.do === "disable-manifest" ? [step.port] : [])),
+      [8444, 443, 2379],
+    );
+    const restarts = steps.filter((step) => step.do === "restart-master");
+    assert.equal(restarts.length, 3);
+    for (const { port, commands = [] } of restarts) {
+      assert.equal(port, 443);
+      assert.match(commands.join("\n"), /set server atomic-openshift-api\/master\d state drain/);
+    }
+  });
+  it("a load balancer's own command that is told another port is refused", () => {
+    const { world, change } = hosts([]);
+    const messageFrom = (apiPort: number) => {
+      const command = { kind: "command", set: "true", verify: "true", apiPort, environment: {} } as const;
+      const settings = { ...change.settings, loadBalancers: { ...change.settings.loadBalancers, f5: command } };
+      return judge(world, { ...change, settings }, undefined).refusals;
+    };
+    assert.deepEqual(messageFrom(443), []);
+    assert.match(
+      messageFrom(8443).join(),
+      /^f5: its command gets servers with port 8443, .* listen on 443: set `apiPort: 443`/,
+    );
+  });
+});
+
+it("the roles of each host are asked for a few times, however many Nodes there are", () => {
+  const { world, change } = removalPlanOf(count, [3]);
+  const asked = (nodes: number): number => {
+    let times = 0;
+    const names = Array.from({ length: nodes }, (_, n) => `node-${n}.example.com`);
+    const host = (): ClusterHost => ({
+      address: "192.0.2.1",
+      get roles() {
+        times += 1;
+        return ["node"] as const;
+      },
+    });
+    const stays = { ...stayingHosts(change), ...Object.fromEntries(names.map((name) => [name, host()])) };
+    // none has a master's name, so all are looked through for each master
+    const { cluster } = withCluster(world, {
+      nodes: names.map((name) => ({ name, ready: true, unschedulable: false })),
+    });
+    withSeenNames({ hosts: world.hosts, cluster }, withStaying(change, stays));
+    return times / nodes;
+  };
+  assert.equal(asked(200), asked(20));
+});

@@ -1,0 +1,43 @@
+/** A page never cuts a command, a path or a name: administrators copy them. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import { labelledItems, pageColumns } from "../../../providers/engine/pages/layout.ts";
+
+const label = "left to you";
+const anyWord = fc.stringMatching(/^[a-z0-9][a-z0-9./:-]{0,90}$/);
+const command = fc.array(anyWord, { minLength: 1, maxLength: 9 }).map((words) => `\`${words.join(" ")}\``);
+const item = fc.array(fc.oneof({ weight: 4, arbitrary: anyWord }, { weight: 1, arbitrary: command }), {
+  minLength: 1,
+  maxLength: 30,
+});
+
+describe("a list on a page", () => {
+  it("has each name, path and command in one piece, on lines of a screen", () => {
+    fc.assert(
+      fc.property(fc.array(item, { minLength: 1, maxLength: 4 }), fc.constantFrom(Infinity, 1, 2, 4), (items, most) => {
+        const lines = labelledItems(
+          label,
+          items.map((pieces) => pieces.join(" ")),
+          most,
+        );
+        const all = new Set(items.flat());
+        const texts = lines.join("\n").replace(label, "").split("\n");
+        const shown = texts.flatMap((line) => line.match(/`[^`]*`|\S+/g) ?? []);
+        assert.deepEqual(
+          shown.filter((piece) => piece !== "…" && !all.has(piece)),
+          [],
+        );
+        if (most === Infinity) assert.deepEqual(shown, items.flat());
+        for (const line of lines) assert.ok(line.length <= pageColumns || all.has(line.trim()), line);
+      }),
+      { numRuns: 300, seed: 20261224 },
+    );
+  });
+  it("puts a command that does not fit beside the label below it", () =>
+    assert.deepEqual(labelledItems(label, [`\`${"x".repeat(60)}\` on master-0`]), [
+      `    ${label}`,
+      `             \`${"x".repeat(60)}\``,
+      "                    on master-0",
+    ]));
+});

@@ -1,0 +1,31 @@
+/** A plan of the healthy cluster of the tests. */
+import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { leavingHostNames } from "../../../providers/engine/model/change-hosts.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import type { Plan } from "../../../providers/engine/pages/outline.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+
+/** As the checks of all resources find it. */
+export function planOf(world: World, change: Change, before: Plan["before"], more: Partial<Plan> = {}): Plan {
+  const { notes, routine = [], left = [] } = judge(world, change, before);
+  const parts = declaredResources(change.settings).map(({ kind, inputs }) => ({
+    type: kind.type,
+    beside: kind.beside,
+    steps:
+      kind.always === true && before !== undefined && leavingHostNames(change).length === 0
+        ? []
+        : kind.plan(world, change, inputs),
+    ...(kind.brief === undefined ? {} : { brief: kind.brief }),
+  }));
+  const attention = notes.filter((note) => !routine.includes(note));
+  return {
+    world,
+    change,
+    before,
+    parts,
+    notes: attention,
+    left,
+    secondsOf: (step) => (step.do === "prune" ? 0 : 5),
+    ...more,
+  };
+}

@@ -1,0 +1,212 @@
+/** The final report: what is kept of it and how it is told. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { CredentialFacts, FoundCredential } from "../../../providers/cluster/credentials/facts.ts";
+import { credentialTable } from "../../../providers/cluster/credentials/table.ts";
+import type { Finding } from "../../../providers/cluster/leftovers/finding.ts";
+import { type RetiredHost, renderReport, retirementRecord } from "../../../providers/engine/pages/retirement-record.ts";
+
+const name = "master-3.example.com";
+const table = credentialTable(name, "/backup/");
+const of = (path: string) =>
+  table.find(({ files = [], folders = [] }) => files.includes(path) || folders.includes(path)) ?? assert.fail(path);
+const found = (path: string, more: Partial<FoundCredential> = {}, entry = path): FoundCredential => ({
+  path,
+  of: of(entry),
+  handling: of(entry).lastUndo ? "wipe" : "destroy",
+  ...more,
+});
+const admin = { subject: "CN=system:admin,O=system:masters", notAfter: "2028-11-22T10:00:00.000Z" };
+const seen: CredentialFacts = {
+  found: [
+    found("/etc/origin/master/admin.kubeconfig", admin),
+    found("/root/.kube/config", { ...admin, notAfter: "2027-01-01T00:00:00.000Z" }, "/etc/origin/master/admin.key"),
+    found("/etc/origin/node/certificates/it's.pem", {}, "/etc/origin/node/certificates/*.pem"),
+    found("/etc/etcd/generated_certs", { files: 12 }),
+    found(`/backup/${name}`, { files: 3 }),
+    found("/var/lib/etcd", { files: 9 }),
+  ],
+  openssl: true,
+  whole: true,
+};
+const finding = (what: string, outcome: Finding["outcome"]): Finding => ({
+  leaving: name,
+  on: "master-0",
+  what,
+  lines: [7],
+  outcome,
+});
+const retiredHost = (more: Partial<RetiredHost> = {}): RetiredHost => ({
+  name,
+  at: "2026-11-25T00:00:00.000Z",
+  findings: [],
+  notSwept: [],
+  seen,
+  backupDirectory: "/backup/",
+  ...more,
+});
+const messageFrom = (more: Partial<RetiredHost> = {}): string =>
+  renderReport(name, retirementRecord(retiredHost(more))).join("\n");
+
+describe("a host that was looked at", () => {
+  it("is kept without anything but names", () =>
+    assert.deepEqual(retirementRecord(retiredHost()), {
+      at: "2026-11-25T00:00:00.000Z",
+      stillNamed: [],
+      notMended: [],
+      notSwept: [],
+      reachable: true,
+      credentials: [
+        {
+          path: "/etc/origin/master/admin.kubeconfig",
+          what: "cluster administrator, may do everything",
+          rotation: "OpenShift's CA",
+          handling: "destroy",
+          ...admin,
+        },
+        {
+          path: "/root/.kube/config",
+          what: "cluster administrator, may do everything",
+          rotation: "OpenShift's CA",
+          handling: "destroy",
+          ...admin,
+          notAfter: "2027-01-01T00:00:00.000Z",
+        },
+        {
+          path: "/etc/origin/node/certificates/it's.pem",
+          what: "the node itself, may register again and read what its pods may",
+          rotation: "OpenShift's CA",
+          handling: "destroy",
+        },
+        {
+          path: "/etc/etcd/generated_certs",
+          what: "etcd client or member, reads and writes every Secret",
+          rotation: "etcd's CA",
+          handling: "destroy",
+          files: 12,
+        },
+        {
+          path: `/backup/${name}`,
+          what: "backups: all of the above, and all of etcd",
+          rotation: "All of it",
+          handling: "wipe",
+          files: 3,
+        },
+        {
+          path: "/var/lib/etcd",
+          what: "etcd's data as it was, every Secret in it",
+          rotation: "All of it",
+          handling: "wipe",
+          files: 9,
+        },
+      ],
+      destroy: [
+        String.raw`shred -u -- /etc/origin/master/admin.kubeconfig /root/.kube/config '/etc/origin/node/certificates/it'\''s.pem'`,
+        "find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +",
+        `find /backup/${name} -xdev -type f -exec shred -u -- {} +`,
+        "find /var/lib/etcd -xdev -type f -exec shred -u -- {} +",
+      ],
+    }));
+  it("is told by kind, with the latest end, the commands, and one line for each rotation", () =>
+    assert.equal(
+      messageFrom(),
+      `${name} is retired. Nothing that was looked at names it any more.
+Retiring ended none of the credentials on it; these are there now:
+  cluster administrator, may do everything, valid until 2028-11-22 (CN=system:admin,O=system:masters): /etc/origin/master/admin.kubeconfig, /root/.kube/config
+  the node itself, may register again and read what its pods may: /etc/origin/node/certificates/it's.pem
+  etcd client or member, reads and writes every Secret: /etc/etcd/generated_certs (12 files)
+  backups: all of the above, and all of etcd: /backup/${name} (3 files)
+  etcd's data as it was, every Secret in it: /var/lib/etcd (9 files)
+They cannot be revoked, only destroyed, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):
+  $ shred -u -- /etc/origin/master/admin.kubeconfig /root/.kube/config '/etc/origin/node/certificates/it'\\''s.pem'
+  $ find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +
+  $ find /backup/${name} -xdev -type f -exec shred -u -- {} +
+  $ find /var/lib/etcd -xdev -type f -exec shred -u -- {} +
+If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):
+  OpenShift's CA: ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed
+  etcd's CA: ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml
+  All of it: each of the others, and every Secret of the cluster's applications`,
+    ));
+  it("who still names it: what a resource had to mend loudly, the rest with what to do, and where nobody could look", () => {
+    const findings = [
+      finding("/etc/hosts", { left: "delete the line" }),
+      finding("/etc/haproxy/haproxy.cfg", { fixedBy: "LoadBalancerPool" }),
+    ];
+    assert.match(
+      messageFrom({ findings, notSwept: ["node-0 (no route)"] }),
+      /^master-3\.example\.com is retired\. It is still named in:\n {2}STILL THERE: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: LoadBalancerPool had to take it out\n {2}\/etc\/hosts:7 on master-0: delete the line\nNot looked at:\n {2}node-0 \(no route\)\n/,
+    );
+  });
+  it("an answer that is not whole, or without openssl, is told as such", () =>
+    assert.match(
+      messageFrom({ seen: { ...seen, whole: false, openssl: false } }),
+      /there now \(its answer or the search was cut short, .*; it has no openssl: .*\):/,
+    ));
+  it("nothing is there: nothing to destroy and nothing to rotate", () =>
+    assert.equal(
+      messageFrom({ seen: { found: [], openssl: true, whole: true } }),
+      `${name} is retired. Nothing that was looked at names it any more.\nRetiring ended none of the credentials on it; these are there now:\n  none of those that are known`,
+    ));
+  it("once they were destroyed, it says so of what is left", () => {
+    const { destroyed, ...record } = retirementRecord(retiredHost({ destroyed: true }));
+    assert.equal(destroyed, true);
+    assert.deepEqual(record, retirementRecord(retiredHost()));
+    assert.match(
+      messageFrom({ destroyed: true }),
+      /^The credentials on it were destroyed; left are backups .* holds:\n {2}cluster/m,
+    );
+  });
+  it("a command line names 40 files at most", () => {
+    const many = Array.from({ length: 90 }, (_, n) =>
+      found(`/etc/origin/master/${n}.key`, {}, "/etc/origin/master/*.key"),
+    );
+    const { destroy } = retirementRecord(retiredHost({ seen: { ...seen, found: many } }));
+    assert.deepEqual(
+      destroy.map((command) => command.split(" ").length - 3),
+      [40, 40, 10],
+    );
+  });
+  it("an item to review has its reason, and no command", () => {
+    const item = found(`/backup/${name}`, { handling: "review", reason: "it is on NFS" });
+    const record = retirementRecord(retiredHost({ seen: { ...seen, found: [item] } }));
+    assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
+    assert.match(renderReport(name, record).join("\n"), /all of etcd \(review: it is on NFS\): \/backup/);
+  });
+});
+
+describe("a host that is gone", () => {
+  const gone = retirementRecord(retiredHost({ seen: { unreachable: "Timed out" } }));
+  it("is taken for the owner of everything in the table", () => {
+    assert.equal(gone.reachable, false);
+    const all = table.flatMap(({ files = [], folders = [] }) => [...files, ...folders]);
+    assert.deepEqual(
+      gone.credentials.map(({ path }) => path),
+      all,
+    );
+  });
+  it("gets commands that check the file system, backups last, and none for what a person must check", () => {
+    for (const command of gone.destroy)
+      assert.match(command, /^find \/.* -xdev -type f \\\( -fstype xfs .* -exec shred/);
+    assert.match(gone.destroy.at(-1) ?? "", /^find \/backup\/master-3\.example\.com \/var\/lib\/etcd -xdev/);
+    for (const { path, handling } of gone.credentials)
+      assert.equal(gone.destroy.join(" ").split(" ").includes(path), handling !== "review", path);
+  });
+  it("and told so, with every rotation", () => {
+    const text = renderReport(name, gone).join("\n");
+    assert.match(text, /^It could not be looked at \(Timed out\): assume that whoever has its disks/m);
+    assert.match(text, /only destroyed, once it is under your hands again, on master-3/);
+    assert.equal(
+      text.match(
+        /^ {2}(OpenShift's CA|The masters' certificates|etcd's CA|The service accounts' key|The bootstrap token|Passwords and other logins|All of it): /gm,
+      )?.length,
+      7,
+    );
+  });
+});
+
+it("the report lists what depends on the host", () => {
+  const textOf = (dependents?: string[]): string =>
+    renderReport(name, retirementRecord(retiredHost({ dependents }))).join("\n");
+  assert.match(textOf(["it serves pv-1"]), /Before you turn it off or wipe it:\n {2}it serves pv-1/);
+  assert.doesNotMatch(textOf(), /Before you turn it off/);
+});

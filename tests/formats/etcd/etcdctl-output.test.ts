@@ -1,0 +1,225 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import fc from "fast-check";
+import * as etcdctl from "../../../providers/formats/etcd/etcdctl-output.ts";
+
+const fixture = (name: string): string =>
+  readFileSync(new URL(`../../fixtures/etcdctl/${name}`, import.meta.url), "utf8");
+const refusal = (message: RegExp): { name: string; message: RegExp } => ({ name: "Refusal", message });
+
+const MEMBERS = [
+  {
+    id: "2a529ba1840722c0",
+    name: "master-0.example.com",
+    peerURLs: ["https://192.168.55.8:2380"],
+    clientURLs: ["https://192.168.55.8:2379"],
+    started: true,
+    learner: false,
+  },
+  {
+    id: "5ee217d19001",
+    name: "master-1.example.com",
+    peerURLs: ["https://192.168.55.12:2380"],
+    clientURLs: ["https://192.168.55.12:2379"],
+    started: true,
+    learner: false,
+  },
+  {
+    id: "8372784203e11288",
+    name: "",
+    peerURLs: ["https://192.168.55.21:2380"],
+    clientURLs: [],
+    started: false,
+    learner: false,
+  },
+  {
+    id: "ed4f0efd277d7599",
+    name: "master-2.example.com",
+    peerURLs: ["https://192.168.55.13:2380"],
+    clientURLs: ["https://192.168.55.13:2379", "https://10.1.0.13:2379"],
+    started: true,
+    learner: false,
+  },
+];
+
+for (const form of ["v2-member-list.txt", "v3.2-member-list.txt", "v3.4-member-list.txt"]) {
+  test(`members of ${form}`, () => {
+    // only 3.4 knows learners
+    const members = MEMBERS.map((member) => ({ ...member, learner: form.startsWith("v3.4") && !member.started }));
+    assert.deepEqual(etcdctl.parseMembers(fixture(form)), members);
+    assert.deepEqual(etcdctl.parseMembers(fixture(form).replaceAll("\n", "\r\n").trim()), members);
+  });
+}
+
+/** In the forms of etcdctl 3.2 to 3.4: of its environment, a retry and a connection. */
+const LOGGED = [
+  "2024-01-01 00:00:00.000000 I | warning: anything that etcdctl logs",
+  "2026-12-18 04:14:18.178659 W | pkg/flags: unrecognized environment variable ETCDCTL_FOO=1",
+  '{"level":"warn","ts":"2026-12-18T04:14:23.179Z","caller":"clientv3/retry_interceptor.go:62","msg":"retrying of unary invoker failed","attempt":0}',
+  "WARNING: 2026/12/18 04:14:23 [core]Adjusting keepalive ping interval to minimum period of 10s",
+];
+/** What ends etcdctl, and is not followed by an answer: by 3.4, the same as JSON, and the usual error. */
+const FATAL = [
+  '2026-12-18 04:14:23.333948 C | pkg/flags: conflicting environment variable "ETCDCTL_DIAL_TIMEOUT" is shadowed by corresponding command-line flag (either unset environment variable or disable flag)',
+  '{"level":"fatal","ts":1797567183.3,"caller":"flags/flag.go:85","msg":"conflicting environment variable is shadowed"}',
+  "Error: context deadline exceeded",
+];
+
+test("members and alarms with logged lines before, between and after", () => {
+  for (const [name, read] of [
+    ["v3.2-member-list.txt", etcdctl.parseMembers],
+    ["v3.4-member-list.txt", etcdctl.parseMembers],
+    ["v3-alarm-list.txt", etcdctl.parseAlarms],
+  ] as const)
+    for (const line of LOGGED) {
+      const answer = fixture(name);
+      assert.deepEqual(read(`${line}\n${answer.replaceAll("\n", `\n${line}\n`)}`), read(answer), line);
+    }
+});
+test("only logged lines: no alarm, and no list of members", () => {
+  assert.deepEqual(etcdctl.parseAlarms(LOGGED.join("\n")), []);
+  assert.throws(() => etcdctl.parseMembers(LOGGED.join("\n")), refusal(/no member at all/));
+});
+test("what ends etcdctl is no answer, whatever was logged before", () => {
+  for (const line of FATAL)
+    for (const read of [etcdctl.parseMembers, etcdctl.parseAlarms])
+      assert.throws(() => read([...LOGGED, line].join("\n")), refusal(/cannot make out/), line);
+});
+
+test("a v2 member list of before isLeader, ids in capitals", () => {
+  const [member] = etcdctl.parseMembers("8E9E05C52164694D: name=m peerURLs=http://a:2380 clientURLs=http://a:2379\n");
+  assert.equal(member?.id, "8e9e05c52164694d");
+});
+
+const WRONG_LISTS: [output: string, message: RegExp][] = [
+  ["", /no member at all/],
+  ["Component etcd is stopped or not running\n", /cannot make out "Component etcd is/],
+  ["Error:  context deadline exceeded", /cannot make out/],
+  ["10501334649042878790, started, m, http://a:1, http://a:2", /cannot make out/],
+  ["1a, started, , http://a:1, http://a:2", /cannot make out/],
+  ["1a, unstarted, m, http://a:1, ", /cannot make out/],
+  ["1a, started, m, http://a:1", /cannot make out/],
+  ["1a, started, m, http://a:1, http://a:2, maybe", /cannot make out/],
+  ["1a, started, m, http://a:1, http://a:2, false, more", /cannot make out/],
+  ["1a: name=m peerURLs=http://a:1", /cannot make out/],
+  ["1a, started, m, http://a:1, http://a:2\n1A, started, n, http://b:1, http://b:2", /1a is listed twice/],
+];
+for (const [output, message] of WRONG_LISTS) {
+  test(`refuses the member list ${JSON.stringify(output)}`, () =>
+    assert.throws(() => etcdctl.parseMembers(output), refusal(message)));
+}
+
+test("endpoint status of 3.2: nothing rounded, no leader is 0", () => {
+  const common = { version: "3.2.32", dbSize: 25165824, errors: [] };
+  assert.deepEqual(etcdctl.parseEndpointStatus(fixture("v3.2-endpoint-status.json")), [
+    {
+      endpoint: "https://192.168.55.8:2379",
+      clusterId: "cdf818194e3a8c32",
+      memberId: "91bc3c398fb3c146",
+      leaderId: "ed4d2d8e7e88f599",
+      revision: "9223372036854775807",
+      raftIndex: "9007199254740993",
+      ...common,
+    },
+    {
+      endpoint: "https://192.168.55.12:2379",
+      clusterId: "cdf818194e3a8c32",
+      memberId: "5ee0b4528001",
+      leaderId: "0",
+      revision: "0",
+      raftIndex: "8",
+      ...common,
+    },
+  ]);
+});
+
+test("endpoint status of 3.4: digits in strings are left alone", () => {
+  const [status, ...more] = etcdctl.parseEndpointStatus(fixture("v3.4-endpoint-status.json"));
+  assert.deepEqual(more, []);
+  assert.equal(status?.memberId, "91bc3c398fb3c146");
+  assert.equal(status.leaderId, status.memberId);
+  assert.equal(status.revision, "18014398509481985");
+  assert.deepEqual(status.errors, ['memberID:10501334649042878790 alarm:NOSPACE "x" 123']);
+});
+
+test("endpoint status: none, and not understood", () => {
+  assert.deepEqual(etcdctl.parseEndpointStatus("null\n"), []);
+  for (const wrong of ["", "{}", "[{}]", "[1", '[{"Endpoint":"x","Status":{"header":{}}}]', "Error: x"]) {
+    assert.throws(() => etcdctl.parseEndpointStatus(wrong), refusal(/endpoint status|member id/), wrong);
+  }
+});
+
+test("every 64-bit id and revision comes through endpoint status whole", () => {
+  const u64 = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
+  fc.assert(
+    fc.property(u64, u64, u64, fc.string(), (id, leader, revision, error) => {
+      const json = `[{"Endpoint":"h:1","Status":{"header":{"member_id":${id},"revision": ${revision}},"leader":${leader},"errors":[${JSON.stringify(error)}]}}]`;
+      const [status] = etcdctl.parseEndpointStatus(json);
+      assert.deepEqual(
+        [status?.memberId, status?.leaderId, status?.revision, status?.errors],
+        [id.toString(16), leader.toString(16), String(revision), [error]],
+      );
+      assert.equal(etcdctl.formatMemberId(id), id.toString(16));
+    }),
+    { numRuns: 2000 },
+  );
+});
+
+test("member ids", () => {
+  assert.equal(etcdctl.formatMemberId("18446744073709551615"), "ffffffffffffffff");
+  for (const wrong of ["", "-1", "1.5", "18446744073709551616", "0x1f", "ab"]) {
+    assert.throws(() => etcdctl.formatMemberId(wrong), refusal(/64-bit member id/), wrong);
+  }
+});
+
+test("endpoint health of 3.2 and 3.4, log lines between", () => {
+  const healthy = (name: string): unknown[] =>
+    etcdctl.parseHealth(fixture(name)).map((each) => [each.endpoint, each.healthy]);
+  const [a, b, c] = ["https://192.168.55.8:2379", "https://192.168.55.12:2379", "https://192.168.55.21:2379"];
+  assert.deepEqual(healthy("v3.2-endpoint-health.txt"), [
+    [a, true],
+    [b, true],
+    [c, false],
+  ]);
+  assert.deepEqual(healthy("v3.4-endpoint-health.txt"), [
+    [a, true],
+    [b, false],
+    [c, false],
+  ]);
+  assert.match(etcdctl.parseHealth(fixture("v3.4-endpoint-health.txt"))[1]?.detail ?? "", /NOSPACE$/);
+});
+
+test("alarms", () => {
+  assert.deepEqual(etcdctl.parseAlarms(fixture("v3-alarm-list.txt")), [
+    { memberId: "91bc3c398fb3c146", alarm: "NOSPACE" },
+    { memberId: "5ee0b4528001", alarm: "CORRUPT" },
+  ]);
+  assert.deepEqual(etcdctl.parseAlarms("\n"), []);
+  assert.throws(() => etcdctl.parseAlarms("alarm:NOSPACE \n"), refusal(/cannot make out "alarm:NOSPACE"/));
+});
+
+test("snapshot status", () => {
+  assert.deepEqual(etcdctl.parseSnapshotStatus(fixture("v3-snapshot-status.txt")), {
+    hash: "fe01cf57",
+    revision: "10",
+    keys: 7,
+    size: "2.1 MB",
+  });
+  assert.deepEqual(etcdctl.parseSnapshotStatus(fixture("v3-snapshot-status.json")), {
+    hash: "fe01cf57",
+    revision: "9007199254740993",
+    keys: 7,
+    size: "2101248",
+  });
+  for (const wrong of ["", "{}", "fe01cf57, 10", "Error: x"])
+    assert.throws(() => etcdctl.parseSnapshotStatus(wrong), refusal(/snapshot status/), wrong);
+});
+
+test("the count of a range: exact revision, no count without keys, other lines passed over", () => {
+  const json = `{"header":{"cluster_id":1,"member_id":2,"revision":9223372036854775807,"raft_term":2},"kvs":[{"key":"ImNvdW50Ijo5","create_revision":2,"mod_revision":7,"version":2}],"more":true,"count":41}`;
+  assert.deepEqual(etcdctl.parseCount(`${json}\n`), { revision: "9223372036854775807", count: 41 });
+  assert.deepEqual(etcdctl.parseCount(`a warning\n{"header":{"revision":3}}`), { revision: "3", count: 0 });
+  for (const text of ["", "no pod", "{}", `{"header":{"revision":3},"count":"x"}`, `{"header":`])
+    assert.throws(() => etcdctl.parseCount(text), refusal(/^get: cannot make out/), text);
+});

@@ -1,0 +1,63 @@
+/** The lines of haproxy's files are read once, however many ask for them. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isReachable } from "../../../providers/cluster/host/facts.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { disableHostServers, dropHostServers, serverEntries } from "../../../providers/formats/haproxy/edit.ts";
+import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { mastersOf, removalPlanOf } from "../../support/world.ts";
+
+const configOf = (text: string): HaproxyConfig => new HaproxyConfig([{ path: "/etc/haproxy/haproxy.cfg", text }]);
+
+describe("a configuration", () => {
+  const api = configOf("backend api\n  server m1 10.0.0.1:8443\n  server m2 10.0.0.2:8443\n");
+  const [there, elsewhere] = ["10.0.0.1", "10.9.9.9"].map((address) => ({ name: "x", addresses: [address] }));
+  assert.ok(there && elsewhere);
+
+  it("is the very same object when an edit changes nothing", () => {
+    assert.equal(dropHostServers(api, elsewhere).config, api);
+    assert.equal(disableHostServers(api, elsewhere, true).config, api);
+    assert.equal(disableHostServers(api, there, false).config, api);
+    assert.equal(restoreHostServers(api, knownLinesOf(api, [there]), there).config, api);
+  });
+
+  it("is another one when an edit changes a file, and has the lines of the new text", () => {
+    const { config } = dropHostServers(api, there);
+    assert.notEqual(config, api);
+    assert.deepEqual(
+      [api, config].map((entry) => serverEntries(entry).map(({ server }) => server)),
+      [["m1", "m2"], ["m2"]],
+    );
+  });
+
+  it("refuses a server line that cannot be read each time it is asked for the servers", () => {
+    const odd = configOf("backend api\n  server m1\n");
+    const refusal = { name: "Refusal", message: /line 2 .*without a name/ };
+    assert.throws(() => serverEntries(odd), refusal);
+    assert.throws(() => serverEntries(odd), refusal);
+  });
+
+  it("shows only its files to whoever walks over the facts, also when its lines were read", () => {
+    assert.equal(serverEntries(api).length, 2);
+    assert.deepEqual(Object.keys(api), ["files"]);
+  });
+});
+
+it("Preflight splits each text of haproxy into lines once", (test) => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const texts = Object.values(world.balancers).flatMap((facts) =>
+    isReachable(facts) ? facts.config.files.map(({ text }) => text) : [],
+  );
+  const { mock } = test.mock.method(String.prototype, "indexOf");
+  judge(world, change, mastersOf(4));
+  mock.restore();
+  // whoever splits a text looks for its first line end
+  const split = mock.calls.flatMap(({ this: text, arguments: [wanted, from] }) =>
+    wanted === "\n" && from === 0 && /^backend /m.test(String(text)) ? [String(text)] : [],
+  );
+  assert.equal(texts.length, 2);
+  for (const text of texts) assert.ok(split.includes(text));
+  // those two, and what they become without the master that leaves
+  assert.deepEqual([split.length, new Set(split).size], [4, 4]);
+});

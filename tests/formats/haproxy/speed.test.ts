@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { HostIdentity } from "../../../providers/formats/addresses.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { disableHostServers, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
+import type { ConfigFile } from "../../../providers/formats/haproxy/lines.ts";
+import { knownLinesOf, restoreHostServers } from "../../../providers/formats/haproxy/remembered-lines.ts";
+import { effort } from "../../support/effort.ts";
+
+const leaving: HostIdentity = { name: "master-1.example.com", addresses: ["192.168.55.12"] };
+const everywhere: HostIdentity = { name: "m1", addresses: [] };
+const hosts: HostIdentity[] = [1, 2, 3].map((n) => ({ name: `other-${n}`, addresses: [`10.0.0.${n}`] }));
+
+/** 2,000 backends of ten lines, each naming one of its servers; three of them have the host. */
+const lines = Array.from({ length: 2_000 }, (_, n) => [
+  `backend b${n}`,
+  "  balance source",
+  `  # the ${n}th`,
+  ...[0, 1, 2].map((s) => `  server m${s} 10.${s}.${n >> 8}.${n & 255}:8443 check inter 2s`),
+  ...([10, 900, 1_999].includes(n) ? ["  server m3 192.168.55.12:8443 check"] : []),
+  "  use-server m2 if { srv_conn(m2) lt 100 }",
+  "",
+  `  option httpchk GET /healthz HTTP/1.0\\r\\nHost:\\ b${n}`,
+  "  timeout server 300s",
+]).flat();
+const longFiles: ConfigFile[] = [{ path: "/etc/haproxy/haproxy.cfg", text: lines.map((line) => `${line}\n`).join("") }];
+/** Reading the lines is part of every measured work. */
+const unread = (some: readonly ConfigFile[]): HaproxyConfig => new HaproxyConfig(some);
+const firstText = (them: readonly ConfigFile[]): string => them[0]?.text ?? "";
+const mark = (line: string): string =>
+  line.includes(" 192.168.55.12:") ? `${line} disabled #openshift-masters` : line;
+const linesWithout = (part: string): string[] => lines.filter((line) => !line.includes(part));
+const joinedLines = (some: readonly string[]): string => some.map((line) => `${line}\n`).join("");
+
+/**
+ * Milliseconds: several times what it takes, since machines differ; whatever grows faster than the file takes more by
+ * far.
+ */
+describe("20,000 lines", () => {
+  const knownLines = knownLinesOf(unread(longFiles), [leaving, ...hosts]);
+  const lost = [
+    { ...longFiles[0], path: "/etc/haproxy/haproxy.cfg", text: joinedLines(linesWithout("192.168.55.12")) },
+  ];
+
+  it("are changed where they should be", () => {
+    assert.ok(lines.length > 20_000);
+    assert.equal(firstText(dropHostServers(unread(longFiles), leaving).config.files), firstText(lost));
+    assert.equal(
+      firstText(disableHostServers(unread(longFiles), leaving, true).config.files),
+      joinedLines(lines.map(mark)),
+    );
+    assert.equal(firstText(restoreHostServers(unread(lost), knownLines, leaving).config.files), firstText(longFiles));
+    assert.deepEqual(
+      Object.keys(knownLines).map((key) => key.split(" ").at(-1)),
+      ["b1", "b2", "b3", "b10", "b900", "b1999"],
+    );
+  });
+
+  const works: [string, () => unknown][] = [
+    ["dropFrom", () => dropHostServers(unread(longFiles), leaving)],
+    ["disableIn", () => disableHostServers(unread(longFiles), leaving, true)],
+    ["knownLinesOf", () => knownLinesOf(unread(longFiles), [leaving, ...hosts])],
+    ["restoreIn", () => restoreHostServers(unread(lost), knownLines, leaving)],
+  ];
+  for (const [name, work] of works) {
+    it(`${name} takes no time that anybody notices`, (test) => {
+      const taken = effort(200, work);
+      test.diagnostic(`${taken.toFixed(1)} ms`);
+      assert.ok(taken < 200, `${taken} ms`);
+    });
+  }
+
+  it("take no more than some times that when every section is concerned", (test) => {
+    const all = knownLinesOf(unread(longFiles), [everywhere]);
+    const after = dropHostServers(unread(longFiles), everywhere).config.files;
+    assert.equal(firstText(after), joinedLines(linesWithout("server m1")));
+    assert.equal(firstText(restoreHostServers(unread(after), all, everywhere).config.files), firstText(longFiles));
+    const taken = [
+      effort(2000, () => dropHostServers(unread(longFiles), everywhere)),
+      effort(2000, () => knownLinesOf(unread(longFiles), [everywhere])),
+      effort(2000, () => restoreHostServers(unread(after), all, everywhere)),
+    ];
+    test.diagnostic(taken.map((each) => `${each.toFixed(1)} ms`).join(", "));
+    assert.ok(Math.max(...taken) < 2000, `${taken.join(" ms, ")} ms`);
+  });
+});

@@ -1,0 +1,188 @@
+/** Several files that are one inventory: which are edited, in which order, and what is proved over all of them. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { surplusCopies } from "../../../providers/cluster/inventory/facts.ts";
+import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
+import type { World } from "../../../providers/engine/model/world.ts";
+import { renderSteps } from "../../../providers/engine/pages/steps.ts";
+import { type FirstOfGroup, editInventories } from "../../../providers/formats/inventory/edit.ts";
+import {
+  type NamedText,
+  hostsInGroupOrder,
+  inventoryGroups,
+  readInventories,
+} from "../../../providers/formats/inventory/files.ts";
+import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
+import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { fileFactsOf, removalPlanOf, worldAfter } from "../../support/world.ts";
+
+const asNamedTexts = (texts: Readonly<Record<string, string>>): NamedText[] =>
+  Object.entries(texts).map(([path, text]) => ({ path, text }));
+const edits = (
+  texts: Readonly<Record<string, string>>,
+  leaving: readonly string[],
+  firsts: readonly FirstOfGroup[] = [],
+) =>
+  editInventories(
+    readInventories(asNamedTexts(texts)),
+    leaving.map((name) => ({ name, addresses: ["10.0.0.9"] })),
+    firsts,
+  ).edits.map(({ path, text }) => [path, text]);
+const first = (name: string): FirstOfGroup => ({ group: "masters", host: { name, addresses: [] } });
+
+describe("several files are one inventory", () => {
+  it("the host leaves each that names it, and groups of one file may be declared in another", () =>
+    assert.deepEqual(
+      edits(
+        {
+          "01-masters": "[masters]\nm1\nm2\n",
+          "02-other": "[lb]\nl1\n",
+          "03.yml": "etcd:\n  hosts:\n    m1:\n    m2: { a: 1 }\n",
+          "04-all": "[OSEv3:children]\nmasters\netcd\n[masters:vars]\na=1\n",
+        },
+        ["m2"],
+      ),
+      [
+        ["01-masters", "[masters]\nm1\n"],
+        ["03.yml", "etcd:\n  hosts:\n    m1:\n"],
+      ],
+    ));
+
+  it("an alias is taken out of every file, and of the one that tells its address last", () => {
+    const texts = {
+      a: "[masters]\nalias ansible_host=10.0.0.9\nm1\n",
+      b: "[etcd]\nalias\nm1\n",
+      c: "[nodes]\nm1\nalias\n",
+    };
+    const made = edits(texts, ["m2"]);
+    assert.deepEqual(
+      made.map(([path]) => path),
+      ["b", "c", "a"],
+    );
+    // whatever was written before a kill, the rest is still found
+    for (const count of [1, 2]) {
+      const half = { ...texts, ...Object.fromEntries(made.slice(0, count)) } as Record<string, string>;
+      assert.deepEqual(edits(half, ["m2"]), made.slice(count));
+    }
+  });
+
+  it("the first of a group moves within the file that begins it", () => {
+    const texts = { a: "[masters]\nm1\nm2\nm3\n", b: "[masters]\nm4\n" };
+    assert.deepEqual(edits(texts, ["m3"], [first("m2")]), [["a", "[masters]\nm2\nm1\n"]]);
+    assert.throws(() => edits(texts, ["m3"], [first("m4")]), /which begins in a, and m4 is in another file/);
+  });
+
+  const refused: [what: string, texts: Record<string, string>, why: RegExp][] = [
+    ["a line of the second that is not understood", { a: "[m]\nm2\n", b: "[m\n" }, /Refusal: b: inventory line 1 /],
+    ["a group that no file declares", { a: "[m]\nm2\n", b: "[x:children]\nnone\n" }, /group none/],
+    [
+      "two names of one address with different ports",
+      { a: "[m]\nx ansible_host=10.0.0.9\n", b: "[m]\ny ansible_host=10.0.0.9 ansible_port=23\n" },
+      /line 2 of b gives y the address of x \(line 2 of a\)/,
+    ],
+  ];
+  for (const [what, texts, why] of refused)
+    it(`refused: ${what}`, () => assert.throws(() => edits(texts, ["m2"]), why));
+
+  it("two names of one address at the same line of two files are one host", () =>
+    assert.deepEqual(edits({ a: "[m]\nx ansible_host=10.0.0.9\n", b: "[m]\ny ansible_host=10.0.0.9\n" }, ["m2"]), [
+      ["a", "[m]\n"],
+      ["b", "[m]\n"],
+    ]));
+
+  it("order and groups over all of them", () => {
+    const all = readInventories(asNamedTexts({ a: "[masters]\nm2\n", b: "[masters]\nm1\n[etcd]\nm1\n" }));
+    const hosts = ["m1", "m2", "m3"].map((name) => ({ name, addresses: [] }));
+    assert.deepEqual(hostsInGroupOrder(all, "masters", hosts), ["m2", "m1"]);
+    assert.deepEqual(inventoryGroups(all), { all: ["m1", "m2"], masters: ["m1", "m2"], etcd: ["m1"] });
+  });
+});
+
+describe("AnsibleInventory of a folder", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const texts = [
+    "[masters]\nmaster-[0:3].example.com\n",
+    "[etcd]\nmaster-[0:3].example.com\n",
+    "[lb]\nlb-0.example.com\n",
+  ];
+  const [a, b, c] = texts.map((text, at) => fileFactsOf(`/srv/inventory/0${at}`, text));
+  assert.ok(a && b && c);
+  const kept = ["00.before-101010-abcdef.orig", "00.before-101009-abcdef"];
+  const folder: World = {
+    ...world,
+    inventory: { texts: new InventoryTexts([{ ...a, kept }, b, c]), folder: "/srv/inventory" },
+  };
+  const keeping = (keep: number) => ({
+    ...change,
+    settings: { ...change.settings, backup: { ...change.settings.backup, keep } },
+  });
+
+  it("is one step for each file that changes, and converges from any of them", () => {
+    const steps = planInventory(folder, change);
+    assert.deepEqual(
+      steps.map(({ title }) => title),
+      ["00", "01"].map((name) => `/srv/inventory/${name}: take master-3.example.com out of every group`),
+    );
+    const half = steps.slice(0, 1).reduce(worldAfter, folder);
+    assert.deepEqual(planInventory(half, change), steps.slice(1));
+    assert.deepEqual(planInventory(steps.reduce(worldAfter, folder), change), []);
+  });
+  it("shows how many copies are kept, and which go", () => {
+    assert.match(renderSteps(planInventory(folder, keeping(7))), /kept beside it; 7 such copies are, the newest\)/);
+    const [step] = planInventory(folder, keeping(2));
+    assert.ok(step?.do === "edit-inventory");
+    assert.deepEqual(step.surplus, ["/srv/inventory/00.before-101009-abcdef"]);
+    assert.match(renderSteps([step]), /2 such copies are, .* these go: \/srv\/inventory\/00\.before-101009-abcdef\)/);
+    assert.equal(surplusCopies({ ...a, kept }, 1).length, 2);
+  });
+  const beside: World = {
+    ...folder,
+    inventory: {
+      texts: new InventoryTexts([a]),
+      hostVars: [
+        "/srv/host_vars/master-3.example.com",
+        "/srv/host_vars/192.168.55.21.yaml",
+        "/srv/host_vars/master-2.example.com.yml",
+        "/srv/host_vars/master-3.example.com.bak",
+      ],
+      named: [
+        { path: "/srv/group_vars/all.yml", lines: [3, 8] },
+        { path: "/srv/host_vars/master-3.example.com/main.yml", lines: [1] },
+      ],
+    },
+  };
+  it("variables of a host that leaves are told, and moved only when asked", () => {
+    const messageFrom = (wanted: typeof change) =>
+      judge(beside, wanted, stayingAs(change, "master")).notes.filter((note) => /_vars/.test(note));
+    const inventory = { ...change.settings.inventory, moveHostVars: true };
+    const asked = { ...change, settings: { ...change.settings, inventory } };
+    const names =
+      "this machine: /srv/group_vars/all.yml names a host that leaves (line 3, 8): look whether that is still right";
+    assert.deepEqual(
+      messageFrom(change).map((note) => note.replace(/ has variables .*/, "")),
+      ["this machine: /srv/host_vars/master-3.example.com", "this machine: /srv/host_vars/192.168.55.21.yaml", names],
+    );
+    assert.deepEqual(messageFrom(asked), [names]);
+    assert.deepEqual(
+      planInventory(beside, change).map((step) => step.do),
+      ["edit-inventory"],
+    );
+    const steps = planInventory(beside, asked);
+    assert.deepEqual(
+      steps.map((step) => step.do),
+      ["move-host-vars", "edit-inventory"],
+    );
+    assert.match(
+      renderSteps(steps),
+      /this machine: \/srv\/host_vars\/master-3\.example\.com, \S+21\.yaml: move aside, into the folder retired-<run> there/,
+    );
+    assert.deepEqual(planInventory(steps.reduce(worldAfter, beside), asked), []);
+    assert.deepEqual(
+      planInventory(steps.slice(0, 1).reduce(worldAfter, beside), asked).map((step) => step.do),
+      ["edit-inventory"],
+    );
+  });
+  it("its masters are found in whichever file", () =>
+    assert.deepEqual(judge(folder, change, stayingAs(change, "master")).refusals, []));
+});

@@ -1,0 +1,48 @@
+/** A host leaves `[etcd]`, and stays what it is in the other groups. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { editInventory } from "../../../providers/formats/inventory/edit.ts";
+import type { InventoryForm } from "../../../providers/formats/inventory/model/inventory.ts";
+
+const host = { name: "b", addresses: ["192.0.2.2"], onlyEtcd: true } as const;
+const edited = (text: string, form: InventoryForm = "ini"): string => editInventory(text, form, [host]).text;
+
+it("its lines in other groups stay", () => {
+  assert.equal(
+    edited("[masters]\na\nb x=1\n[etcd]\nh[1:2]\nb\n[nodes]\nb\n"),
+    "[masters]\na\nb x=1\n[etcd]\nh[1:2]\n[nodes]\nb\n",
+  );
+  const yaml = "masters:\n  hosts:\n    a:\n    b:\netcd:\n  hosts:\n    a:\n";
+  assert.equal(edited(`${yaml}    b:\n`, "yaml"), yaml);
+});
+
+it("a host of etcd alone is gone, from a group below [etcd] too, and under an alias", () => {
+  assert.equal(
+    edited("[etcd:children]\neast\n[east]\na\nsecond ansible_host=192.0.2.2\n"),
+    "[etcd:children]\neast\n[east]\na\n",
+  );
+});
+
+it("a master leaves every group in the same edit", () => {
+  const { text } = editInventory("[masters]\na\nb\nc\n[etcd]\na\nb\nc\n", "ini", [host, { name: "c", addresses: [] }]);
+  assert.equal(text, "[masters]\na\nb\n[etcd]\na\n");
+});
+
+it("is refused where [etcd] takes its hosts from [masters]", () => {
+  assert.throws(
+    () => edited("[masters]\na\nb\n[etcd:children]\nmasters\n"),
+    /\[etcd\] has it through \[masters\]: list the hosts/,
+  );
+});
+
+it("is refused where another role takes its hosts from [etcd], or shares its lines", () => {
+  assert.throws(() => edited("[etcd]\na\nb\n[nodes:children]\netcd\n"), /would leave \[nodes\] too/);
+  assert.throws(
+    () => edited("masters:\n  hosts: &all\n    a:\n    b:\netcd:\n  hosts: *all\n", "yaml"),
+    /would leave \[masters\] too/,
+  );
+});
+
+it("is refused where it would lose a variable that its other roles may need", () => {
+  assert.throws(() => edited("[etcd]\na\nb ansible_user=ops\n[nodes]\nb\n"), /only its line there sets ansible_user/);
+});

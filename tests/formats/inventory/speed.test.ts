@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { editInventory } from "../../../providers/formats/inventory/edit.ts";
+import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
+import { effort } from "../../support/effort.ts";
+import { largeInventory } from "./large.ts";
+import { dropFromInventory } from "./one-file.ts";
+
+const leaving = { name: "master-1.example.com", addresses: ["10.255.0.1"] };
+
+describe("an inventory of 5,000 hosts", () => {
+  const { text, gone } = largeInventory(5000);
+  const lines = text.split("\n");
+
+  it("loses exactly the intended lines", () => {
+    const { text: after } = editInventory(text, "ini", [leaving]);
+    assert.equal(after, lines.filter((_, at) => !gone.includes(at + 1)).join("\n"));
+    assert.deepEqual(
+      dropFromInventory(text, leaving, "ini").dropped.map(({ line }) => line),
+      gone,
+    );
+  });
+
+  // several times what it takes, since machines differ; whatever grows faster than the file takes more by far
+  it("is edited at once", () => {
+    const took = effort(400, () => dropFromInventory(text, leaving, "ini"));
+    assert.ok(took < 400, `${took.toFixed(0)} ms`);
+  });
+
+  it("and proved in as much again; asked once more, it is known", () => {
+    let runs = 0;
+    const took = effort(800, () => editInventory(`${text}# ${(runs += 1)}\n`, "ini", [leaving]));
+    assert.ok(took < 800, `${took.toFixed(0)} ms`);
+    const texts = new InventoryTexts([{ path: "hosts", text }]);
+    texts.edited([leaving], []);
+    const again = effort(5, () => texts.edited([leaving], []));
+    assert.ok(again < 5, `${again.toFixed(1)} ms`);
+  });
+});

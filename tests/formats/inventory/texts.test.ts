@@ -1,0 +1,100 @@
+/**
+ * An inventory is read once for all planners and checks; a copy of the facts with another text says what that text
+ * says.
+ */
+import assert from "node:assert/strict";
+import { Session } from "node:inspector";
+import { describe, it } from "node:test";
+import { isReachable } from "../../../providers/cluster/host/facts.ts";
+import { inventoryFacts, withGitFacts } from "../../../providers/cluster/inventory/facts.ts";
+import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
+import { inventoryGroups } from "../../../providers/formats/inventory/files.ts";
+import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
+import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { fileFactsOf, inventoryText, probed, removalPlanOf } from "../../support/world.ts";
+
+const parsers = ["readIni", "readYamlPairs"];
+
+/** How often a text is parsed while this is done, as Node's own profiler counts it. */
+function parsedDuring(work: () => unknown): number {
+  const profiler = new Session();
+  profiler.connect();
+  profiler.post("Profiler.enable");
+  profiler.post("Profiler.startPreciseCoverage", { callCount: true });
+  work();
+  let count = 0;
+  profiler.post("Profiler.takePreciseCoverage", (error, { result }) => {
+    assert.equal(error, null);
+    for (const { functions } of result)
+      for (const { functionName, ranges } of functions)
+        if (parsers.includes(functionName)) count += ranges[0]?.count ?? 0;
+  });
+  profiler.disconnect();
+  return count;
+}
+
+describe("the texts of an inventory", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const masters = [0, 1, 2, 3].map((n) => `    master-${n}.example.com:\n`).join("");
+  const inventories: Record<string, [path: string, text: string][]> = {
+    "an INI file": [["/srv/hosts", inventoryText(4)]],
+    "a YAML file": [["/srv/hosts.yml", `masters:\n  hosts:\n${masters}etcd:\n  hosts:\n${masters}`]],
+    "a folder": [
+      ["/srv/inventory/a", inventoryText(4)],
+      ["/srv/inventory/b.yml", `others:\n  hosts:\n${masters}`],
+    ],
+  };
+  for (const [what, files] of Object.entries(inventories))
+    it(`of ${what} are parsed once as they are and once as edited, by all checks together, and not again for the plan`, () => {
+      const inventory = { texts: new InventoryTexts(files.map(([path, text]) => fileFactsOf(path, text))) };
+      const checked = parsedDuring(() => {
+        assert.deepEqual(judge({ ...world, inventory }, change, stayingAs(change, "master")).refusals, []);
+      });
+      assert.equal(checked, 2 * files.length);
+      const inGit = withGitFacts(
+        inventory,
+        files.map(() => ({ top: "/srv", state: "clean" })),
+      );
+      const planned = parsedDuring(() => {
+        assert.equal(ansibleInventory.plan({ ...world, inventory: inGit }, change).length, files.length);
+      });
+      assert.equal(planned, 0);
+    });
+
+  it("are not parsed again when the next look finds the same", () => {
+    const look = (text: string, like?: InventoryTexts): InventoryTexts => {
+      const stdout = probed({ "path:1": "/srv/hosts", "file:1": text, count: "1" });
+      const facts = inventoryFacts(stdout, "/srv/hosts", like);
+      assert.ok(isReachable(facts));
+      return facts.texts;
+    };
+    const first = look(inventoryText(4));
+    assert.equal(
+      parsedDuring(() => [first.read(), look(inventoryText(4), first).read()]),
+      1,
+    );
+    assert.equal(
+      parsedDuring(() => look(inventoryText(3), first).read()),
+      1,
+    );
+  });
+
+  it("are read anew where one of them is another", () => {
+    const [a, b] = [fileFactsOf("a", "[masters]\nm1\n"), fileFactsOf("b", "[etcd]\nm1\n")];
+    const texts = new InventoryTexts([a, b]);
+    const host = { name: "m1", addresses: [] };
+    assert.deepEqual(inventoryGroups(texts.read()), { all: ["m1"], masters: ["m1"], etcd: ["m1"] });
+    assert.equal(texts.edited([host], []).edits.length, 2);
+    const later = new InventoryTexts([a, { ...b, text: "[etcd]\nm2\n" }], texts);
+    assert.deepEqual(inventoryGroups(later.read()), { all: ["m1", "m2"], masters: ["m1"], etcd: ["m2"] });
+    assert.equal(later.edited([host], []).edits.length, 1);
+    assert.deepEqual(inventoryGroups(new InventoryTexts([b], texts).read()), { all: ["m1"], etcd: ["m1"] });
+  });
+
+  it("are refused each time they are asked", () => {
+    const texts = new InventoryTexts([fileFactsOf("a", "[masters\n")]);
+    assert.throws(() => texts.read(), /^Refusal: inventory line 1 /);
+    assert.throws(() => texts.read(), /^Refusal: inventory line 1 /);
+  });
+});

@@ -1,0 +1,29 @@
+/** Only what was written is brought to disk: by the real dd, beside a `sync` that tells when it is called. */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { after, it } from "node:test";
+import { flushShell } from "../../../providers/formats/text/flush.ts";
+import { replaceScript } from "../../../providers/remote/host/replace-script.ts";
+import { PlayedHost, real, shells } from "../../support/fake-host.ts";
+
+const host = new PlayedHost(["sha256sum", "cp", "touch", "mkdir", "cmp", "chmod"]);
+after(() => host.remove());
+host.fake("sync", "echo everything");
+host.fake("dd", `path=$(readlink /proc/$$/fd/1); echo "$path" >>"$HERE/flushed"; exec ${real("dd") ?? ""} "$@"`);
+const hash = (text: string) => createHash("sha256").update(text).digest("hex");
+
+for (const shell of shells) {
+  it(`${shell}: an edit flushes the new file, the kept one and their folders, and no file system`, async () => {
+    host.file("flushed", "");
+    const [path, temporary, keepAs] = [host.file("a b/conf", "old"), host.at("a b/new"), host.at("kept/conf")];
+    const contents = { expected: hash("old"), arrives: hash("new") };
+    const script = replaceScript({ path, temporary, keepAs, ...contents, validation: undefined, remove: [] });
+    assert.deepEqual(await host.run(`printf new | (${script})`, shell), { code: 0, stdout: "", stderr: "" });
+    assert.deepEqual(host.read("flushed").split("\n"), [temporary, keepAs, host.at("kept"), host.at("a b"), ""]);
+    assert.deepEqual([host.read("a b/conf"), host.read("kept/conf")], ["new", "old"]);
+  });
+  it(`${shell}: where a path cannot be flushed, everything is, once`, async () => {
+    const answer = await host.run(`${flushShell}\nflush "$HERE/missing" "$HERE/too"`, shell);
+    assert.deepEqual(answer, { code: 0, stdout: "everything\n", stderr: "" });
+  });
+}

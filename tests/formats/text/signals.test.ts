@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import { atScriptEnd } from "../../../providers/formats/text/signals.ts";
+import { waitForFile } from "../../remote/until.ts";
+
+const signalsFolder = mkdtempSync(join(tmpdir(), "signals-"));
+after(() => rmSync(signalsFolder, { recursive: true }));
+
+/** Tells that it has come here, and waits until it may go on. */
+const stopUntil = (name: string): string => `: >${name}; until [ -e ${name}-on ]; do sleep 0.05; done`;
+
+interface ScriptEnd {
+  readonly code: number | null;
+  /** What it should have removed. */
+  readonly left: boolean;
+}
+
+/** How a script ends that gets a signal at its work, or ends by itself, and another signal while it clears up. */
+async function ended(shell: string, first?: NodeJS.Signals): Promise<ScriptEnd> {
+  const cwd = mkdtempSync(join(signalsFolder, "run-"));
+  const at = (name: string): string => join(cwd, name);
+  writeFileSync(at("mark"), "");
+  const script = `${atScriptEnd(`${stopUntil("clearing")}; rm mark`)}; ${stopUntil("working")}; exit 3`;
+  // a group of its own, as `timeout` makes one
+  const child = spawn(shell, ["-c", script], { cwd, detached: true, stdio: "ignore" });
+  const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
+  const group = -(child.pid ?? assert.fail("it did not start"));
+  await waitForFile(at("working"));
+  if (first === undefined) writeFileSync(at("working-on"), "");
+  else process.kill(group, first);
+  await waitForFile(at("clearing"));
+  process.kill(group, "SIGTERM");
+  writeFileSync(at("clearing-on"), "");
+  return { code: await closed, left: existsSync(at("mark")) };
+}
+
+describe("what clears up is not ended by a second signal", () => {
+  for (const shell of ["dash", "bash"]) {
+    it(`${shell}, ended by TERM`, async () =>
+      assert.deepEqual(await ended(shell, "SIGTERM"), { code: 143, left: false }));
+    it(`${shell}, ended by HUP`, async () =>
+      assert.deepEqual(await ended(shell, "SIGHUP"), { code: 129, left: false }));
+    it(`${shell}, at its own end`, async () => assert.deepEqual(await ended(shell), { code: 3, left: false }));
+  }
+});

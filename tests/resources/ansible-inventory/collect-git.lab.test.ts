@@ -1,0 +1,244 @@
+/** An inventory in a git work tree: told, committed when asked, and nothing else; with real git. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { type InventoryFacts, inventoryFacts, inventoryProbe } from "../../../providers/cluster/inventory/facts.ts";
+import { commitScript } from "../../../providers/cluster/inventory/git.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import {
+  withHostNames,
+  withLeaving,
+  withRetired,
+  withRetiredNodes,
+  withStaying,
+} from "../../../providers/engine/model/change-edits.ts";
+import { leavingHosts, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { renderSteps } from "../../../providers/engine/pages/steps.ts";
+import { addressesOf, asNodes } from "../../../providers/formats/roles.ts";
+import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
+import { askGit, askWorkTree, readKeptCopies } from "../../../providers/resources/ansible-inventory/collect-git.ts";
+import { missingMasters } from "../../../providers/resources/ansible-inventory/plan-return.ts";
+import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
+import { inventoryText, master, removalPlanOf } from "../../support/world.ts";
+
+let home: string;
+let tree: string;
+beforeEach(() => {
+  home = mkdtempSync(join(realpathSync(tmpdir()), "git "));
+  tree = join(home, "it's a $tree");
+  mkdirSync(tree);
+  writeFileSync(join(home, ".gitconfig"), "[user]\nname = Ada\nemail = ada@example.com\n");
+  git("init", "-q");
+  put("hosts", inventoryText(4));
+  put("other", "mine\n");
+  git("add", "hosts", "other");
+  git("commit", "-q", "-m", "first");
+});
+afterEach(() => rmSync(home, { recursive: true }));
+
+const put = (name: string, text: string, mode = 0o644) => writeFileSync(join(tree, name), text, { mode });
+function git(...words: string[]): string {
+  const env = { PATH: process.env["PATH"], HOME: home, GIT_CONFIG_NOSYSTEM: "1" };
+  return execFileSync("git", ["-C", tree, ...words], { encoding: "utf8", env });
+}
+
+const { world, change } = removalPlanOf(4, [3]);
+const withCommitSetting = (commit: boolean, wanted = change) => ({
+  ...wanted,
+  settings: { ...wanted.settings, inventory: { ...wanted.settings.inventory, commit } },
+});
+/** As the session looks. */
+async function lookAtWorkTree(wanted: Change): Promise<World> {
+  const path = join(tree, "hosts");
+  const { stdout } = await thisMachine.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
+  const facts = inventoryFacts(stdout, path);
+  assert.ok(!("unreachable" in facts));
+  const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
+  const probes = { git: (facts: InventoryFacts) => askGit(facts, home), inventoryCopies: readKeptCopies };
+  return { ...world, ...(await askWorkTree({ ...world, inventory }, wanted, probes)) };
+}
+async function planInTree(commit = true, wanted = change): Promise<Step[]> {
+  const asked = withCommitSetting(commit, wanted);
+  return planInventory(await lookAtWorkTree(asked), asked);
+}
+async function applySteps(steps: readonly Step[]): Promise<void> {
+  const context = { session: { run: "101010-abcdef" }, change } as unknown as StepContext;
+  for (const step of steps)
+    if (step.do === "edit-inventory") await replaceInventoryFile(context, step);
+    else if (step.do === "commit-inventory")
+      await thisMachine.run(commitScript(step.commit, home), { what: "committing", deadline: 60 });
+}
+const stepKinds = (steps: readonly Step[]) => steps.map((step) => step.do);
+
+describe("an inventory in a git work tree", () => {
+  it("is committed: exactly that file, with the plan as its message, by git's own author, and hooks run", async () => {
+    put("other", "staged\n");
+    git("add", "other");
+    put(".git/hooks/commit-msg", '#!/bin/sh\necho "Hooked: yes" >> "$1"\n', 0o755);
+    const steps = await planInTree();
+    assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
+    assert.match(renderSteps(steps), /2\. this machine: .*it's a \$tree: commit .*hosts/);
+    await applySteps(steps);
+    assert.equal(
+      git("log", "-1", "--name-only", "--format=%an <%ae>%n%B"),
+      `Ada <ada@example.com>\nopenshift-masters: master-3.example.com retired\n\n- ${join(tree, "hosts")}: take master-3.example.com out of every group\nHooked: yes\n\n\nhosts\n`,
+    );
+    assert.equal(git("diff", "--cached", "--name-only"), "other\n");
+    assert.deepEqual(await planInTree(), []);
+    await applySteps(steps.slice(1));
+    assert.equal(git("rev-list", "--count", "HEAD"), "2\n");
+  });
+
+  it("a run that ended between the edit and the commit: the next one commits", async () => {
+    const steps = await planInTree();
+    await applySteps(steps.slice(0, 1));
+    const again = await planInTree();
+    assert.deepEqual(again, steps.slice(1));
+    await applySteps(again);
+    assert.equal(git("status", "--porcelain", "--", "hosts"), "");
+    assert.deepEqual(await planInTree(), []);
+  });
+
+  it("git says no: the edit stands, the plan still has the commit, and says why it failed", async () => {
+    put(".git/hooks/pre-commit", "#!/bin/sh\necho 'no ticket' >&2\nexit 1\n", 0o755);
+    const steps = await planInTree();
+    await assert.rejects(applySteps(steps), /no ticket/);
+    assert.equal(readFileSync(join(tree, "hosts"), "utf8"), inventoryText(3));
+    const [left, ...none] = await planInTree();
+    assert.deepEqual([left?.do, left?.apart, none], ["commit-inventory", true, []]);
+  });
+
+  it("with changes of others: told, and with `commit` refused; once edited by us they are not committed", async () => {
+    put("hosts", `${inventoryText(4)}# mine\n`);
+    assert.match(
+      renderSteps(await planInTree(false)),
+      /\(the file is in the git work tree .*, with changes that are not committed: nothing/,
+    );
+    await assert.rejects(planInTree(), /hosts has changes that are not committed, .* commit or stash them first/);
+    put("hosts", `${inventoryText(3)}# mine\n`);
+    assert.deepEqual(await planInTree(), []);
+  });
+
+  it("without `commit` it is told where it is", async () => {
+    const steps = await planInTree(false);
+    assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
+    assert.match(
+      renderSteps(steps),
+      /\(the file is in the git work tree .*\$tree: commit the change, or have it committed by inventory\.commit\)/,
+    );
+  });
+
+  it("not tracked, or in no work tree: not committed", async () => {
+    git("rm", "-q", "--cached", "hosts");
+    const steps = await planInTree();
+    assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
+    assert.match(renderSteps(steps), /and not tracked: it is not committed\)/);
+    rmSync(join(tree, ".git"), { recursive: true });
+    assert.doesNotMatch(renderSteps(await planInTree()), /work tree/);
+  });
+
+  const message = () => git("log", "-1", "--format=%s%n%n%b");
+  it("two hosts that were retired by one run, killed before the commit, and of whom nothing is left: the next one commits", async () => {
+    const { change: two } = removalPlanOf(4, [2, 3]);
+    await applySteps((await planInTree(true, two)).slice(0, 1));
+    const later: Change = withRetired(withLeaving(two, {}), addressesOf(leavingHosts(two)));
+    const [commit, ...none] = await planInTree(true, later);
+    assert.deepEqual([commit?.do, none], ["commit-inventory", []]);
+    assert.deepEqual(await planInTree(false, later), []);
+    await applySteps(commit === undefined ? [] : [commit]);
+    assert.match(
+      message(),
+      /^openshift-masters: master-2\.example\.com, master-3\.example\.com retired\n\n- .*hosts: take master-2\.example\.com, master-3\.example\.com out of every group/,
+    );
+    assert.deepEqual(await planInTree(true, later), []);
+  });
+
+  it("one retired and not committed, then another: both are committed, unless somebody else wrote in between", async () => {
+    await applySteps((await planInTree()).slice(0, 1));
+    const { change: next } = removalPlanOf(3, [2]);
+    const second: Change = withRetired(next, addressesOf({ ...leavingHosts(next), ...leavingHosts(change) }));
+    const steps = await planInTree(true, second);
+    assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
+    put("hosts", `${inventoryText(3)}# mine\n`);
+    await assert.rejects(planInTree(true, second), /has changes that are not committed/);
+    put("hosts", inventoryText(3));
+    await applySteps(steps);
+    assert.match(message(), /^openshift-masters: master-3\.example\.com, master-2\.example\.com retired/);
+    assert.equal(git("status", "--porcelain", "--", "hosts"), "");
+  });
+
+  it("a node that an earlier run took out under its Node's name is committed, when nobody leaves any more", async () => {
+    const nodesOut = { worker: { address: "192.0.2.9", node: "node-0.example.com" } };
+    const later: Change = withRetiredNodes(withRetired(removalPlanOf(4, []).change, {}), nodesOut);
+    const leaves = asNodes(addressesOf(nodesOut));
+    const steps = await planInTree(
+      true,
+      withHostNames(withLeaving(later, leaves), { worker: { node: "node-0.example.com", others: [] } }),
+    );
+    assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
+    await applySteps(steps.slice(0, 1));
+    assert.deepEqual(await planInTree(true, later), steps.slice(1));
+    await applySteps(steps.slice(1));
+    assert.match(message(), /^openshift-masters: worker retired\n\n- .*hosts: take worker out of every group/);
+    assert.deepEqual(await planInTree(true, later), []);
+  });
+
+  it("so is one that has kept its member", async () => {
+    put("hosts", `${inventoryText(4)}both\n[etcd]\nboth\n`);
+    git("commit", "-q", "-m", "second", "hosts");
+    put("hosts", `${inventoryText(4)}[etcd]\nboth\n`);
+    const { change: rest } = removalPlanOf(4, []);
+    const both = { address: "192.0.2.9", roles: ["etcd"] } as const;
+    await applySteps(
+      await planInTree(true, withRetiredNodes(withStaying(rest, { ...stayingHosts(rest), both }), { both })),
+    );
+    assert.match(message(), /hosts: take both out of every group but \[etcd\]/);
+  });
+
+  describe("a master that is put back", () => {
+    const stays: Change = withLeaving(
+      withStaying(withCommitSetting(true), { ...stayingHosts(change), ...leavingHosts(change) }),
+      {},
+    );
+    const plans = async (wanted = stays) => ansibleInventory.plan(await lookAtWorkTree(wanted), wanted);
+    const notes = async () => ansibleInventory.notes(await lookAtWorkTree(stays), stays);
+    beforeEach(() => {
+      put("hosts.before-101009-abcdef.orig", inventoryText(4));
+      put("hosts", inventoryText(3));
+      git("commit", "-q", "-m", "by hand", "hosts");
+    });
+
+    it("is committed, also by the run after one that was killed before the commit", async () => {
+      const steps = await plans();
+      assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
+      await applySteps(steps.slice(0, 1));
+      assert.equal(readFileSync(join(tree, "hosts"), "utf8"), inventoryText(4));
+      assert.deepEqual(stepKinds(await plans(withCommitSetting(false, stays))), []);
+      const again = await plans();
+      assert.deepEqual(stepKinds(again), ["commit-inventory"]);
+      await applySteps(again);
+      assert.match(
+        message(),
+        /^openshift-masters: master-3\.example\.com put back\n\n- .*hosts: put master-3\.example\.com back, which works and is declared/,
+      );
+      assert.equal(git("status", "--porcelain", "--", "hosts"), "");
+      assert.deepEqual(await plans(), []);
+    });
+
+    it("is told, and nothing is done, where others changed the file", async () => {
+      put("hosts", `${inventoryText(3)}# mine\n`);
+      assert.deepEqual(await plans(), []);
+      assert.match(
+        (await notes()).join(),
+        new RegExp(`${master(3)}, not in \\[masters\\] .* has changes that are not committed`),
+      );
+    });
+  });
+});

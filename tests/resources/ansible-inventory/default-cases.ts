@@ -1,0 +1,127 @@
+/** Configurations of Ansible, and the default inventory of each. */
+import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach } from "node:test";
+import { type AnsibleSurroundings } from "../../../providers/cluster/inventory/collect-default.ts";
+
+export let cfgFolder: string;
+
+/** Gives each test an empty `cfgFolder`. */
+export function useCfgFolder(): void {
+  beforeEach(() => {
+    cfgFolder = mkdtempSync(join(realpathSync(tmpdir()), "cfg-"));
+    for (const name of ["home", "checkout", "system"]) mkdirSync(join(cfgFolder, name), { mode: 0o755 });
+  });
+  afterEach(() => rmSync(cfgFolder, { recursive: true }));
+}
+
+export const cfgSurroundings = (environment: Record<string, string> = {}): AnsibleSurroundings => ({
+  environment: Object.fromEntries(
+    Object.entries(environment).map(([key, value]) => [key, value.replace("@", cfgFolder)]),
+  ),
+  folder: join(cfgFolder, "checkout"),
+  home: join(cfgFolder, "home"),
+  system: join(cfgFolder, "system"),
+});
+export function putCfgFile(name: string, text: string): void {
+  mkdirSync(dirname(join(cfgFolder, name)), { recursive: true });
+  writeFileSync(join(cfgFolder, name), text);
+}
+
+interface Case {
+  readonly what: string;
+  /** Path below the root → text. */
+  readonly files?: Readonly<Record<string, string>>;
+  readonly environment?: Record<string, string>;
+  readonly open?: boolean;
+  readonly path: string;
+  readonly through: RegExp;
+}
+export const cfgWithInventory = (path: string): string =>
+  `[defaults]\n# comment\nforks = 5\ninventory = ${path}\n[ssh_connection]\ninventory=no\n`;
+export const defaultInventoryCases: Case[] = [
+  { what: "no ansible.cfg", path: "system/hosts", through: /^Ansible's default: there is no ansible\.cfg$/ },
+  {
+    what: "one that names none",
+    files: { "home/.ansible.cfg": "[defaults]\nforks=5\n", "system/ansible.cfg": cfgWithInventory("/x") },
+    path: "system/hosts",
+    through: /^Ansible's default: \S+home\/\.ansible\.cfg names none$/,
+  },
+  {
+    what: "the checkout's, relative to it",
+    files: { "checkout/ansible.cfg": cfgWithInventory("./inv/hosts"), "home/.ansible.cfg": cfgWithInventory("/x") },
+    path: "checkout/inv/hosts",
+    through: /^which \S+checkout\/ansible\.cfg names$/,
+  },
+  {
+    what: "the checkout's is passed over where everybody may write",
+    files: { "checkout/ansible.cfg": cfgWithInventory("/x"), "home/.ansible.cfg": cfgWithInventory("~/hosts") },
+    open: true,
+    path: "home/hosts",
+    through:
+      /^which \S+home\/\.ansible\.cfg names; \S+checkout\/ansible\.cfg is not read, since everybody may write its folder$/,
+  },
+  {
+    what: "ANSIBLE_CONFIG of this process, a folder",
+    files: { "other/ansible.cfg": cfgWithInventory("hosts.yml"), "checkout/ansible.cfg": cfgWithInventory("/x") },
+    environment: { ANSIBLE_CONFIG: "@/other" },
+    path: "other/hosts.yml",
+    through: /^which \S+other\/ansible\.cfg names$/,
+  },
+  {
+    what: "ANSIBLE_CONFIG that is not there",
+    files: { "checkout/ansible.cfg": cfgWithInventory("a") },
+    environment: { ANSIBLE_CONFIG: "@/none" },
+    path: "checkout/a",
+    through: /checkout/,
+  },
+  {
+    what: "ANSIBLE_INVENTORY of this process",
+    files: { "checkout/ansible.cfg": cfgWithInventory("/x") },
+    environment: { ANSIBLE_INVENTORY: "@/mine" },
+    path: "mine",
+    through: /^which ANSIBLE_INVENTORY of pulumi's environment names$/,
+  },
+];
+
+for (const [value, path] of [
+  ["$HOME/hosts", "home/hosts"],
+  ["${SITE}/hosts", "site/hosts"],
+  ["{{CWD}}/hosts", "checkout/hosts"],
+] as const)
+  defaultInventoryCases.push({
+    what: `the path ${value}`,
+    files: { "other/ansible.cfg": cfgWithInventory(value) },
+    environment: { SITE: "@/site", CONFIGS: "@/other", ANSIBLE_CONFIG: "$CONFIGS/ansible.cfg" },
+    path,
+    through: /other/,
+  });
+
+/** Spelt as `configparser` takes them. */
+const spellings: [what: string, text: string][] = [
+  ["a colon", "[defaults]\ninventory: ./hosts\n"],
+  ["capitals", "[defaults]\nINVENTORY = ./hosts\n"],
+  ["a comment behind it", "[defaults] # ours\ninventory = ./hosts ; not [masters]\n"],
+  ["the value on a line of its own", "[defaults]\ninventory =\n  # here\n  ./hosts\n"],
+  ["indented, from Windows", "[defaults]\r\n  forks = 5\r\n  inventory=./hosts\r\n"],
+  ["in the section for all others", "[DEFAULT]\ninventory = ./hosts\n[defaults]\nforks = 5\n"],
+];
+for (const [what, text] of spellings)
+  defaultInventoryCases.push({
+    what,
+    files: { "checkout/ansible.cfg": text },
+    path: "checkout/hosts",
+    through: /checkout/,
+  });
+defaultInventoryCases.push({
+  what: "no comment: a number sign behind the path",
+  files: { "checkout/ansible.cfg": cfgWithInventory("hosts # ours") },
+  path: "checkout/hosts # ours",
+  through: /checkout/,
+});
+
+export function writeCaseFiles({ files = {}, open = false }: Case): void {
+  for (const [name, text] of Object.entries(files)) putCfgFile(name, text);
+  if (open) chmodSync(join(cfgFolder, "checkout"), 0o777);
+}

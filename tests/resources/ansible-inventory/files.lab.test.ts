@@ -1,0 +1,588 @@
+/** Inventories as they lie on a machine: found, read, replaced, and the copies that are kept, with real files. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { fileFromBytes } from "../../../providers/cluster/host/facts.ts";
+import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
+import {
+  type InventoryFacts,
+  inventoryFacts,
+  inventoryFiles,
+  inventoryProbe,
+  keptCopiesProbe,
+  withKeptCopies,
+} from "../../../providers/cluster/inventory/facts.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { leavingHosts, stayingAs, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import { renderSteps } from "../../../providers/engine/pages/steps.ts";
+import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
+import { sh } from "../../../providers/formats/text/quote.ts";
+import { messageOf } from "../../../providers/formats/text/refusal.ts";
+import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
+import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
+import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
+import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
+import { judgeInTexts as judge } from "../../support/preflight.ts";
+import { inventoryText, removalPlanOf } from "../../support/world.ts";
+import { withoutAnsible } from "./ansible.ts";
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(realpathSync(tmpdir()), "it's an $inventory "));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const put = (name: string, text: string, mode = 0o644): string => {
+  const path = join(folder, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+  chmodSync(path, mode);
+  return path;
+};
+async function lookAtInventory(path = folder, words = "") {
+  const { stdout } = await thisMachine.run(inventoryProbe(path, words), {
+    what: "looking",
+    deadline: 60,
+    limit: 2 ** 26,
+  });
+  return inventoryFacts(stdout, path);
+}
+async function readableInventory(path = folder, words = ""): Promise<InventoryFacts> {
+  const facts = await lookAtInventory(path, words);
+  assert.ok(!("unreachable" in facts), JSON.stringify(facts));
+  return facts;
+}
+/** What openshift-ansible's playbooks pass over in a folder. */
+const asPlaybooks = { ANSIBLE_INVENTORY_IGNORE: "secrets.py,.pyc,.cfg,.crt,.ini" };
+/** As Ansible says, sorted. */
+function hostsListedByAnsible(path: string, environment: Readonly<Record<string, string>> = {}): string[] {
+  const output = execFileSync("ansible", ["-i", path, "all", "--list-hosts"], {
+    encoding: "utf8",
+    env: { ...process.env, LC_ALL: "C.UTF-8", ...environment },
+    stdio: ["ignore", "pipe", "ignore"],
+  });
+  return [...output.matchAll(/^ {4}(\S+)$/gm)].map(([, name = ""]) => name).toSorted();
+}
+const namesOf = (paths: readonly string[]): string[] => paths.map((path) => path.slice(folder.length + 1));
+
+describe("an inventory is found", () => {
+  it("a file, by its name, with where it really is and the copies of it", async () => {
+    const real = put("real", "[masters]\nm1\n");
+    put("real.before-101010-abcdef", "");
+    put("real.before-by-me", "");
+    put("real.before-101010-abcdef.orig.~1~", "");
+    symlinkSync("nowhere", join(folder, "real.before-101011-abcdef"));
+    symlinkSync("real", join(folder, "hosts.yml"));
+    const facts = await readableInventory(join(folder, "hosts.yml"));
+    const [file, ...none] = inventoryFiles(facts);
+    assert.ok(file !== undefined && none.length === 0);
+    assert.deepEqual([file.path, file.real, file.text], [join(folder, "hosts.yml"), real, "[masters]\nm1\n"]);
+    assert.deepEqual(file.kept?.toSorted(), ["real.before-101010-abcdef", "real.before-101010-abcdef.orig.~1~"]);
+    assert.equal(facts.folder, undefined);
+  });
+
+  it("a folder, as Ansible itself reads it", { skip: withoutAnsible }, async () => {
+    const read = ["01-a", "B.yml", "a", "sub/deeper/z", "sub/x.json", "ü b"];
+    // prettier-ignore
+    const strays = [
+      "a.before-101010-abcdef.orig", "a.bak", "a.md", "a.orig", "a.retry", "a.rpm", "a.rst", "a.swp", "a.txt", "a~",
+      "old.bak/hosts",
+    ];
+    // prettier-ignore
+    const left = [
+      ".hidden", "a.cfg", "a.ini", "a.pyc", "a.before-101010-abcdef.cfg", "a.before-101010-abcdef.2.cfg",
+      "host_vars/x", "group_vars/all", "vars_plugins/x", "sub/.git/x",
+    ];
+    for (const [at, name] of [...read, ...strays, ...left].entries()) {
+      const isYaml = /\.(yml|json)$/.test(name);
+      const isVars = /_vars\//.test(name);
+      put(name, isVars ? "{}" : isYaml ? `{ "all": { "hosts": { "h${at}": {} } } }` : `h${at}\n`);
+    }
+    const facts = await readableInventory();
+    assert.deepEqual(namesOf(inventoryFiles(facts).map(({ path }) => path)), read);
+    assert.equal(facts.folder, folder);
+    assert.deepEqual(namesOf((facts.strays ?? []).map(({ path }) => path)).toSorted(), strays.toSorted());
+    assert.deepEqual(namesOf(facts.notRead ?? []), ["a.cfg", "a.ini", "a.pyc"]);
+    const hosts = (count: number): string[] => Array.from({ length: count }, (_, at) => `h${at}`).toSorted();
+    assert.deepEqual(hostsListedByAnsible(folder), hosts(read.length));
+    assert.deepEqual(hostsListedByAnsible(folder, asPlaybooks), hosts(read.length + strays.length));
+  });
+
+  const refused: [what: string, make: () => string, why: RegExp][] = [
+    ["nothing there", () => join(folder, "none"), /none is not there$/],
+    [
+      "UTF-16",
+      () => {
+        writeFileSync(join(folder, "utf16"), Buffer.from("\ufeff[masters]\nm1\n", "utf16le"));
+        return join(folder, "utf16");
+      },
+      /utf16 holds zero bytes, as UTF-16 of Windows does, and Ansible cannot read it: save it as UTF-8$/,
+    ],
+    ["an empty folder", () => folder, /has no file that Ansible would read; name a file$/],
+    ["only files that are not read", () => dirname(put("hosts.ini", "")), /\(not read: .*hosts\.ini\); name a file$/],
+    ["a script", () => put("hosts", "#!/bin/sh\necho {}\n", 0o755), /hosts is a script .* not run/],
+    [
+      "a script in a folder",
+      () => dirname(put("hosts", "#!/bin/sh\necho {}\n", 0o755)),
+      /hosts is a script .* not run/,
+    ],
+    ["a plugin's YAML", () => put("x.aws_ec2.yml", "---\nplugin: aws_ec2\n"), /configuration of an inventory plugin/],
+    ["a large file", () => put("hosts", "#".repeat(4 * 2 ** 20 + 1)), /hosts is larger than 4 MiB/],
+    [
+      "files that are large together",
+      () => {
+        for (let n = 0; n < 5; n += 1) put(`hosts${n}`, "#".repeat(3.9 * 2 ** 20));
+        return folder;
+      },
+      /or its folder than 16 MiB/,
+    ],
+    [
+      "too many files",
+      () => {
+        for (let n = 0; n <= 100; n += 1) put(`hosts${n}`, "");
+        return folder;
+      },
+      /more than 100 files/,
+    ],
+    [
+      "a file and a link to it",
+      () => {
+        symlinkSync(put("a", "h\n"), join(folder, "b"));
+        return folder;
+      },
+      /b is .*a once more/,
+    ],
+    [
+      "a dangling link",
+      () => {
+        put("a", "h\n");
+        symlinkSync("nowhere", join(folder, "b"));
+        return folder;
+      },
+      /b is not there/,
+    ],
+  ];
+  for (const [what, make, why] of refused)
+    it(`refused: ${what}`, async () => {
+      const facts = await lookAtInventory(make());
+      assert.ok("unreachable" in facts, JSON.stringify(Object.keys(facts)));
+      assert.match(facts.unreachable, why);
+    });
+
+  it("a file that is executable and no script, and a script that is not executable, are texts", async () => {
+    put("a", "h1\n", 0o755);
+    put("b", "#!/bin/sh\n", 0o644);
+    assert.equal(inventoryFiles(await readableInventory()).length, 2);
+  });
+});
+
+describe("an inventory is edited", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const keeping = (keep: number) => ({
+    ...change,
+    settings: { ...change.settings, backup: { ...change.settings.backup, keep } },
+  });
+  async function carryOut(path: string, keep: number, run: string): Promise<Step[]> {
+    const steps = planInventory({ ...world, inventory: await readableInventory(path) }, keeping(keep));
+    const context = { session: { run }, change: keeping(keep) } as unknown as StepContext;
+    for (const step of steps) {
+      assert.ok(step.do === "edit-inventory");
+      await replaceInventoryFile(context, step);
+    }
+    return steps;
+  }
+  const run = (n: number): string => `10101${n}-abcdef`;
+
+  it("with its mode, through its link, and with a bounded number of copies", async () => {
+    const real = put("real", inventoryText(4), 0o640);
+    symlinkSync("real", join(folder, "hosts"));
+    const others = ["real.before-mine", "real.before-101010-abcdef.txt", "reala.before-101010-abcdef.orig"];
+    for (const name of others) put(name, "mine");
+    utimesSync(real, 1000, 1000);
+    for (let n = 0; n < 5; n += 1) {
+      put("real", inventoryText(4), 0o640);
+      await carryOut(join(folder, "hosts"), 3, run(n));
+      assert.equal(readFileSync(real, "utf8"), inventoryText(3));
+    }
+    assert.equal(statSync(real).mode & 0o777, 0o640);
+    assert.ok(existsSync(join(folder, "hosts")));
+    const copies = readdirSync(folder).filter((name) => /^real\.before-.*\.cfg$/.test(name));
+    assert.deepEqual(
+      copies.toSorted(),
+      [2, 3, 4].map((n) => `real.before-${run(n)}.cfg`),
+    );
+    for (const name of copies) {
+      assert.equal(readFileSync(join(folder, name), "utf8"), inventoryText(4));
+      assert.equal(statSync(join(folder, name)).mode & 0o777, 0o600);
+    }
+    for (const name of others) assert.ok(existsSync(join(folder, name)), name);
+  });
+
+  it("nothing is removed when the file has changed since it was read", async () => {
+    const path = put("hosts", inventoryText(4));
+    for (const n of [1, 2, 3]) put(`hosts.before-${run(n)}`, "");
+    const [step] = planInventory({ ...world, inventory: await readableInventory(path) }, keeping(1));
+    assert.ok(step?.do === "edit-inventory");
+    assert.equal(step.surplus.length, 3);
+    writeFileSync(path, `${inventoryText(4)}# mine\n`);
+    const context = { session: { run: run(4) }, change } as unknown as StepContext;
+    await assert.rejects(replaceInventoryFile(context, step), /changed since it was read/);
+    assert.equal(readdirSync(folder).length, 4);
+  });
+
+  it("each file of a folder, and what is kept is no inventory", { skip: withoutAnsible }, async () => {
+    put("01", "[masters]\nmaster-[0:3].example.com\n");
+    put("02.yml", "etcd:\n  hosts:\n    master-3.example.com: # leader\n    master-0.example.com:\n");
+    assert.equal((await carryOut(folder, 7, run(1))).length, 2);
+    assert.equal(readFileSync(join(folder, "01"), "utf8"), "[masters]\nmaster-[0:2].example.com\n");
+    assert.deepEqual(readdirSync(folder).toSorted(), [
+      "01",
+      `01.before-${run(1)}.cfg`,
+      "02.yml",
+      `02.yml.before-${run(1)}.cfg`,
+    ]);
+    const listed = execFileSync("ansible-inventory", ["-i", folder, "--list"], {
+      encoding: "utf8",
+      env: { ...process.env, LC_ALL: "C.UTF-8" },
+    });
+    assert.ok(!listed.includes("master-3"), listed);
+    assert.deepEqual(await carryOut(folder, 7, run(2)), []);
+  });
+});
+
+describe("files that only openshift-ansible's playbooks read", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const masters = (count: number): string =>
+    `[masters]\n${Array.from({ length: count }, (_, n) => `master-${n}.example.com\n`).join("")}`;
+  const plan = async () => planInventory({ ...world, inventory: await readableInventory() }, change);
+  const notes = async (of = change) =>
+    judge({ ...world, inventory: await readableInventory() }, of, stayingAs(of, "master")).notes.filter((note) =>
+      /playbooks/.test(note),
+    );
+  async function carryOut(run = "101010-abcdef"): Promise<void> {
+    for (const step of await plan()) {
+      assert.ok(step.do === "edit-inventory");
+      await replaceInventoryFile({ session: { run }, change } as unknown as StepContext, step);
+    }
+  }
+
+  it("are edited as the others are", { skip: withoutAnsible }, async () => {
+    put("hosts", masters(4));
+    put("more.txt", "[nodes]\nmaster-3.example.com\nnode-0.example.com\n");
+    put("site.retry", "master-3.example.com\nmaster-0.example.com\n");
+    assert.ok(hostsListedByAnsible(folder, asPlaybooks).includes("master-3.example.com"));
+    const steps = await plan();
+    assert.deepEqual(
+      steps.map(({ title }) => title.replace(`${folder}/`, "").replace(/:.*/, "")),
+      ["hosts", "more.txt", "site.retry"],
+    );
+    assert.match(
+      renderSteps(steps.slice(1, 2)),
+      /openshift-ansible's playbooks read this file, though a bare ansible does/,
+    );
+    await carryOut();
+    assert.equal(readFileSync(join(folder, "more.txt"), "utf8"), "[nodes]\nnode-0.example.com\n");
+    assert.deepEqual(
+      hostsListedByAnsible(folder, asPlaybooks),
+      [0, 1, 2].map((n) => `master-${n}.example.com`).concat("node-0.example.com"),
+    );
+    assert.deepEqual(await plan(), []);
+  });
+
+  it("a backup stays what it is, and the command that is told moves it aside", { skip: withoutAnsible }, async () => {
+    put("hosts", masters(4));
+    put("hosts.bak", `${masters(4)}master-9.example.com\n`);
+    put("hosts~", masters(3));
+    const why = await plan().then(() => "", messageOf);
+    assert.match(
+      why,
+      /playbooks read \S.*\/hosts\.bak too, .*, and would set master-3\.example\.com up again: rename it/,
+    );
+    const { refusals } = judge({ ...world, inventory: await readableInventory() }, change, stayingAs(change, "master"));
+    assert.equal(refusals.filter((message) => message.includes("hosts.bak")).length, 1);
+    assert.match(
+      (await notes()).join("\n"),
+      /and with that master-9\.example\.com, which no other file has: if that is no/,
+    );
+    const command = /`(.*)`$/.exec(why)?.[1] ?? "false";
+    execFileSync("sh", ["-c", command]);
+    assert.equal(readFileSync(join(folder, "hosts.bak.cfg"), "utf8"), `${masters(4)}master-9.example.com\n`);
+    await carryOut();
+    assert.ok(!hostsListedByAnsible(folder, asPlaybooks).some((name) => /master-[39]/.test(name)));
+  });
+
+  it("several are moved by one command", async () => {
+    put("hosts", masters(4));
+    for (const name of ["hosts~", "it's ours.bak"]) put(name, masters(4));
+    const why = await plan().then(() => "", messageOf);
+    execFileSync("sh", ["-c", /`(.*)`$/.exec(why)?.[1] ?? "false"]);
+    assert.equal((await plan()).length, 1);
+  });
+
+  it("a copy that an earlier release kept is told, with the command, and stops nobody", async () => {
+    put("hosts", masters(4));
+    put("hosts.before-101010-abcdef.orig", masters(4));
+    assert.equal((await plan()).length, 1);
+    assert.match((await notes()).join("\n"), /playbooks read .*\.orig too, .* rename it with `mv -n -- /);
+  });
+
+  it("prose counts as far as Ansible takes it for hosts", { skip: withoutAnsible }, async () => {
+    put("hosts", masters(4));
+    const readme = put(
+      "README.md",
+      "# The cluster\nmaster-3.example.com is the last that was added.\nmaster-3.example.com\n",
+    );
+    assert.equal((await plan()).length, 1);
+    assert.deepEqual(await notes(), []);
+    writeFileSync(readme, "master-3.example.com\nand some words\n");
+    await assert.rejects(plan(), /README\.md too/);
+    put("hosts", masters(3));
+    assert.ok(hostsListedByAnsible(folder, asPlaybooks).includes("master-3.example.com"));
+  });
+
+  it("two edits of a run keep two copies that nobody reads", async () => {
+    for (let n = 0; n < 2; n += 1) {
+      put("hosts", masters(4));
+      await carryOut();
+    }
+    const names = ["hosts", "hosts.before-101010-abcdef.2.cfg", "hosts.before-101010-abcdef.cfg"];
+    assert.deepEqual(readdirSync(folder).toSorted(), names);
+    assert.equal(inventoryFiles(await readableInventory())[0]?.kept?.length, 2);
+  });
+});
+
+describe("variables beside an inventory", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const words = hostPatterns("master-3.example.com", "192.168.55.21").whole;
+  const inventory = { ...change.settings.inventory, moveHostVars: true };
+  const asked = { ...change, settings: { ...change.settings, inventory } };
+
+  it("are found beside a file and in a folder, without their values", async () => {
+    const path = put("hosts", "master-3.example.com\n");
+    const hostVars = put("host_vars/master-3.example.com/main.yml", "password: canary\nname: master-3.example.com\n");
+    put("host_vars/m1.yml", "# master-33.example.com\n");
+    put("host_vars/retired-101010-abcdef/master-3.example.com", "at: 192.168.55.21\n");
+    const group = put("group_vars/OSEv3/a b.yml", "x: 1\nurl: https://192.168.55.21:2379 # canary\n");
+    for (const place of [path, folder]) {
+      const facts = await readableInventory(place, words);
+      assert.deepEqual(facts.named, [
+        { path: group, lines: [2] },
+        { path: hostVars, lines: [2] },
+      ]);
+      const names = ["m1.yml", "master-3.example.com", "retired-101010-abcdef"];
+      assert.deepEqual(
+        facts.hostVars,
+        names.map((name) => join(folder, "host_vars", name)),
+      );
+      assert.ok(!JSON.stringify(facts).includes("canary"));
+    }
+    assert.deepEqual((await readableInventory(path)).named, []);
+  });
+
+  it("are moved aside, where Ansible takes them for nobody's; twice is once", { skip: withoutAnsible }, async () => {
+    const path = put("hosts", "master-3.example.com\nm1\nalias ansible_host=192.168.55.21\n");
+    put("host_vars/master-3.example.com/main.yml", "canary: 1\n");
+    put("host_vars/alias.yml", "canary: 2\n", 0o600);
+    put("host_vars/m1", "other: 3\n");
+    const steps = planInventory({ ...world, inventory: await readableInventory(path, words) }, asked);
+    const [step] = steps;
+    assert.ok(step?.do === "move-host-vars");
+    const context = { session: { run: "101010-abcdef" }, change: asked } as unknown as StepContext;
+    for (let n = 0; n < 2; n += 1) await moveHostVars(context, step);
+    const at = join(folder, "host_vars");
+    assert.deepEqual(readdirSync(at).toSorted(), ["m1", "retired-101010-abcdef"]);
+    assert.deepEqual(readdirSync(join(at, "retired-101010-abcdef")).toSorted(), ["alias.yml", "master-3.example.com"]);
+    assert.equal(statSync(join(at, "retired-101010-abcdef")).mode & 0o777, 0o700);
+    const listed = execFileSync("ansible-inventory", ["-i", path, "--list"], {
+      encoding: "utf8",
+      env: { ...process.env, LC_ALL: "C.UTF-8" },
+    });
+    assert.ok(!listed.includes("canary") && listed.includes('"other": 3'), listed);
+    // another one of the same name is not overwritten
+    put("host_vars/alias.yml", "canary: 4\n");
+    await assert.rejects(moveHostVars(context, step), /is there already/);
+    assert.equal(readFileSync(join(at, "alias.yml"), "utf8"), "canary: 4\n");
+    assert.deepEqual(
+      planInventory({ ...world, inventory: await readableInventory(path, words) }, asked).map((step) => step.do),
+      ["move-host-vars", "edit-inventory"],
+    );
+  });
+});
+
+describe("ansible-inventory is asked what an edit does", () => {
+  const { world, change } = removalPlanOf(4, [3]);
+  const asked = async (path: string, machine: ScriptRunner = thisMachine) =>
+    (await askAnsibleOn(machine, { ...world, inventory: await readableInventory(path) }, change)).ansible;
+  /** This machine with another ansible-inventory. */
+  const withProgram = (text: string): ScriptRunner => {
+    const bin = dirname(put("bin/ansible-inventory", `#!/bin/sh\n${text}\n`, 0o755));
+    return {
+      ...thisMachine,
+      ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}:"$PATH"`}\n${script}`, options),
+    };
+  };
+
+  it("and agrees, of a file and of a folder with every form", { skip: withoutAnsible }, async () => {
+    assert.deepEqual(await asked(put("hosts", inventoryText(4))), { agrees: true });
+    const texts = {
+      "d/01 masters":
+        "[masters]\nmaster-[0:3].example.com openshift_x='{\"a\": 1}'\n[new_nodes]\n[lb]\nmaster-3.example.com\n",
+      "d/02.yml": "etcd:\n  hosts:\n    master-3.example.com: { a: 1 }\n    master-0.example.com: { b: [1, 2] }\n",
+      "d/sub/03": "[OSEv3:children]\nmasters\netcd\n[OSEv3:vars]\nx=Grüße\n",
+    };
+    for (const [name, text] of Object.entries(texts)) put(name, text, 0o755);
+    assert.deepEqual(await asked(join(folder, "d")), { agrees: true });
+    assert.deepEqual(readdirSync(join(folder, "d")).toSorted(), ["01 masters", "02.yml", "sub"]);
+  });
+
+  it("and is not asked where there is nothing to edit", async () => {
+    const path = put("hosts", inventoryText(3));
+    assert.equal(await asked(path), undefined);
+  });
+
+  const answers: [what: string, program: string, says: object][] = [
+    ["cannot read it", "exit 5", { unanswered: "it cannot read the inventory as it is (exit 5)" }],
+    ["says no JSON", "echo canary", { unanswered: "it cannot read the inventory as it is (its answer is no JSON)" }],
+    [
+      "cannot read it any more",
+      "case $* in *after*) exit 4 ;; esac; echo '{}'",
+      { difference: "it could not read the inventory any more (exit 4)" },
+    ],
+    [
+      "still has the host",
+      `echo '{"masters": {"hosts": ["master-3.example.com"]}}'`,
+      { difference: "master-3.example.com would still be in the group masters" },
+    ],
+    [
+      "loses another host",
+      `case $* in *after*) echo '{}' ;; *) echo '{"masters": {"hosts": ["m1"]}}' ;; esac`,
+      { difference: "m1 would leave the group masters" },
+    ],
+    [
+      "has another value",
+      `case $* in *after*) v=1 ;; *) v=canary ;; esac; printf '{"_meta": {"hostvars": {"m1": {"k": "%s"}}}}' $v`,
+      { difference: "m1 would have another value of k" },
+    ],
+  ];
+  for (const [what, program, says] of answers)
+    it(`and ${what}`, async () => {
+      const path = put("hosts", inventoryText(4));
+      assert.deepEqual(await asked(path, withProgram(program)), says);
+    });
+
+  it("a difference is a refusal, of Preflight too; what was not asked is a note", async () => {
+    const inventory = await readableInventory(put("hosts", inventoryText(4)));
+    const no = { ...world, inventory, ansible: { difference: "m1 would leave the group masters" } };
+    assert.throws(() => planInventory(no, change), /ansible-inventory does not agree with the edit: m1 would leave/);
+    assert.equal(
+      judge(no, change, stayingAs(change, "master")).refusals.filter((message) => /does not agree/.test(message))
+        .length,
+      1,
+    );
+    const { refusals, notes } = judge(
+      { ...no, ansible: { unanswered: "it is not there" } },
+      change,
+      stayingAs(change, "master"),
+    );
+    assert.deepEqual(
+      [refusals, notes.filter((message) => /ansible-inventory was not asked/.test(message)).length],
+      [[], 1],
+    );
+  });
+
+  describe("of a master that comes back", () => {
+    const stays = withLeaving(withStaying(change, { ...stayingHosts(change), ...leavingHosts(change) }), {});
+    const former = (path: string, text: string) =>
+      fileFromBytes(`${path}.before-101010-abcdef.orig`, Buffer.from(text));
+    const back = async (path: string, text: string, machine: ScriptRunner = thisMachine) => {
+      const files = inventoryFiles(await readableInventory(path)).map((file) => ({
+        ...file,
+        former: [former(path, text)],
+      }));
+      const inventory = { texts: new InventoryTexts(files) };
+      return (await askAnsibleOn(machine, { ...world, inventory }, stays)).ansible;
+    };
+    const yaml = (lines: readonly string[]) =>
+      `masters:\n  hosts:\n${lines.map((line) => `    ${line}\n`).join("")}etcd:\n  hosts:\n    master-3.example.com:\n`;
+    const masters = [0, 1, 2, 3].map((n) => `master-${n}.example.com: { x: ${n} }`);
+
+    it("and agrees, of INI and of YAML", { skip: withoutAnsible }, async () => {
+      const agreed = { agrees: true, back: ["master-3.example.com"] };
+      assert.deepEqual(await back(put("hosts", inventoryText(3)), inventoryText(4)), agreed);
+      assert.deepEqual(await back(put("hosts.yml", yaml(masters.slice(0, 3))), yaml(masters)), agreed);
+    });
+
+    const differences: [what: string, program: string, says: string][] = [
+      [
+        "it would not come",
+        `echo '{"etcd": {"hosts": ["master-3.example.com"]}}'`,
+        "master-3.example.com would not be there",
+      ],
+      [
+        "it would leave another group",
+        `case $* in *after*) echo '{"a": {"hosts": ["master-3.example.com"]}, "c": {"hosts": ["master-3.example.com"]}}' ;; *) echo '{"b": {"hosts": ["master-3.example.com"]}}' ;; esac`,
+        "master-3.example.com would leave the group b",
+      ],
+      [
+        "another would come with it",
+        `case $* in *after*) echo '{"a": {"hosts": ["m9", "master-3.example.com"]}}' ;; *) echo '{}' ;; esac`,
+        "m9 would join the group a",
+      ],
+    ];
+    for (const [what, program, difference] of differences)
+      it(`and says that ${what}`, async () => {
+        const says = await back(put("hosts", inventoryText(3)), inventoryText(4), withProgram(program));
+        assert.deepEqual(says, { difference, back: ["master-3.example.com"] });
+      });
+  });
+
+  it("where it is not installed", async () => {
+    const path = put("hosts", inventoryText(4));
+    const bin = mkdirSync(join(folder, "none"), { recursive: true }) ?? "";
+    for (const name of ["head", "base64", "rm", "mkdir", "mktemp", "timeout"])
+      symlinkSync(`/usr/bin/${name}`, join(bin, name));
+    const bare: ScriptRunner = {
+      ...thisMachine,
+      ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}`}\n${script}`, options),
+    };
+    assert.deepEqual(await asked(path, bare), { unanswered: "it is not installed there" });
+  });
+});
+
+describe("kept copies are read", () => {
+  it("the newest eight of each file, for a master that is missing", async () => {
+    put("01", "[masters]\n");
+    put("02", "[etcd]\n");
+    for (const n of [1, 2, 3, 4, 5, 6, 7, 8, 9]) {
+      put(`01.before-10101${n}-abcdef.orig`, `[masters]\nm${n}\n`);
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+    const facts = await readableInventory();
+    const { stdout } = await thisMachine.ask(keptCopiesProbe(facts), { what: "reading", deadline: 30 });
+    const [first, second] = inventoryFiles(withKeptCopies(facts, stdout));
+    assert.deepEqual(
+      first?.former?.map(({ text }) => text),
+      [9, 8, 7, 6, 5, 4, 3, 2].map((n) => `[masters]\nm${n}\n`),
+    );
+    assert.deepEqual([first.path, second?.former], [join(folder, "01"), []]);
+  });
+});

@@ -1,0 +1,49 @@
+/** Ansible checks the edit that takes a node out of the inventory. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { askAnsibleOn } from "../../../providers/resources/ansible-inventory/collect-ansible-check.ts";
+import { inventoryText } from "../../support/world.ts";
+import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
+
+describe("a node that keeps its member", () => {
+  const etcd = "[etcd]\nnode-0.example.com\n";
+  const change = retiringNodes(retiredNode, { keepsMember: true, moveHostVars: true });
+
+  it("ansible-inventory is not asked again about the same bytes, once it has agreed", async () => {
+    let questions = 0;
+    const machine: typeof thisMachine = {
+      ...thisMachine,
+      ask: (script, options) => thisMachine.ask((questions += 1) === 1 ? "true" : script, options),
+    };
+    const known = new Map<string, string>();
+    const agrees = async (text: string) =>
+      "agrees" in ((await askAnsibleOn(machine, worldWithInventory(text), change, known)).ansible ?? {});
+    const text = inventoryText(3) + etcd;
+    assert.deepEqual([await agrees(text), await agrees(text), await agrees(text), questions], [false, true, true, 2]);
+    assert.deepEqual([await agrees(text.replace("[etcd]", "\n[etcd]")), questions], [true, 3]);
+  });
+
+  it("and ansible-inventory agrees, unless it is told of another edit", async () => {
+    const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
+    for (const seen of [worldWithInventory(inventoryText(3) + etcd), worldWithInventory(yaml, {}, "/h.yml")])
+      assert.deepEqual(await askAnsibleOn(thisMachine, seen, change), { ansible: { agrees: true } });
+    const answerTo = async (from: string, to: string) => {
+      const machine: typeof thisMachine = {
+        ...thisMachine,
+        ask: (script, options) => {
+          const input = String(options.stdin);
+          const stdin = input.slice(0, yaml.length) + input.slice(yaml.length).replace(from, to);
+          return thisMachine.ask(script, { ...options, stdin });
+        },
+      };
+      return (await askAnsibleOn(machine, worldWithInventory(yaml, {}, "/h.yml"), change)).ansible;
+    };
+    assert.deepEqual(await answerTo("node-0", "node-1"), {
+      difference: "node-0.example.com would leave the group etcd",
+    });
+    assert.deepEqual(await answerTo("[1:2]", "[0:2]"), {
+      difference: "node-0.example.com would still be in the group nodes",
+    });
+  });
+});

@@ -1,0 +1,555 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import fc from "fast-check";
+import { authorityNotes, custodyOf, keeperOf } from "../../../providers/actions/ca-holders.ts";
+import type { ArchivedAuthority } from "../../../providers/cluster/archive/archived-ca.ts";
+import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
+import { signerFolders } from "../../../providers/cluster/paths.ts";
+import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { Refusal, Unanswered } from "../../../providers/formats/text/refusal.ts";
+import { planAuthority } from "../../../providers/resources/certificate-authority/plan.ts";
+import {
+  archivedAuthorityOf,
+  authorityFactsAt,
+  changeWithout,
+  healthyWorld,
+  inventoryOfFile,
+  inventoryText,
+  master,
+  removalPlanOf,
+  sha256OfText,
+  swap,
+  unreachable,
+  withMaster,
+  worldAfter,
+} from "../../support/world.ts";
+
+type HandOverOrder = Step<"hand-over">;
+const [serial, etcdSerialPath, slip] = [
+  "/etc/origin/master/ca.serial.txt",
+  "/etc/etcd/ca/serial",
+  "/etc/origin/master/etc/etcd/ca/serial",
+] as const;
+const fourth = removalPlanOf(4, [0]);
+/** `authority serial source>target` of each step: sources are numbers of masters, or the day of an archive. */
+const stepsInBrief = (world: World, change: Change): string[] =>
+  planAuthority(world, change).map((step) => {
+    assert.ok(step.do === "hand-over");
+    return `${step.authority} ${step.serial} ${sourceOf(step)}>${numberIn(step.host)}`;
+  });
+const sourceOf = ({ from }: HandOverOrder): string => {
+  if ("made" in from) return "new";
+  return "host" in from ? numberIn(from.host) : from.archive.takenAt.slice(0, 10);
+};
+const numberIn = (host: string): string => /\d/.exec(host)?.[0] ?? "";
+/** Who holds what, by number: `{ 0: ["serial 1F", "etcd 0A"] }`; all others nothing. */
+function holding(world: World, held: Readonly<Record<number, MasterFacts["authority"]>>): World {
+  return Object.keys(world.hosts).reduce(
+    (state, name) =>
+      "unreachable" in (state.hosts[name] ?? {})
+        ? state
+        : withMaster(state, name, { authority: held[Number(numberIn(name))] ?? [] }),
+    world,
+  );
+}
+const settled = (world: World, change: Change): World => planAuthority(world, change).reduce(worldAfter, world);
+const withInventory = (world: World, edit: (text: string) => string): World => ({
+  ...world,
+  inventory: inventoryOfFile("/srv/stack/hosts", edit(inventoryText(4))),
+});
+const withArchives = (world: World, n: number, ...archives: ArchivedAuthority[]): World => ({
+  ...world,
+  archives: { ...world.archives, [master(n)]: archives },
+});
+/** The [etcd] group in another order. */
+const etcdGroup = (numbers: readonly number[]) => (text: string) =>
+  swap(text, "[etcd]\nmaster-[0:3].example.com\n", `[etcd]\n${numbers.map((n) => `${master(n)}\n`).join("")}`);
+
+describe("the first master leaves", () => {
+  const { world, change } = fourth;
+  const steps = planAuthority(world, change);
+  it("the serial goes to all that stay, the successor first; etcd's CA to the successor", () =>
+    assert.deepEqual(stepsInBrief(world, change), [
+      "openshift 1F 0>1",
+      "openshift 1F 0>2",
+      "openshift 1F 0>3",
+      "etcd 0A 0>1",
+    ]));
+  it("the titles say what, which serial, from where; the commands where to", () => {
+    const [first, last] = [steps[0], steps[3]];
+    assert.equal(
+      first?.title,
+      "take over OpenShift's CA (ca.serial.txt), serial 1F, from master-0.example.com (/etc/origin/master/ca.serial.txt); proved by a throw-away certificate",
+    );
+    assert.equal(
+      last?.title,
+      "take over etcd's CA (/etc/etcd/ca), serial 0A, from master-0.example.com (/etc/etcd/ca); proved by a throw-away certificate",
+    );
+    assert.match(last.commands?.join("\n") ?? "", /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca$/);
+  });
+  it("what is copied is told by its digest", () => {
+    const last = steps[3];
+    assert.ok(last?.do === "hand-over");
+    assert.deepEqual(
+      [last.place, last.digest, last.from],
+      [etcdSerialPath, sha256OfText("the tree of 0A"), { host: master(0) }],
+    );
+  });
+  it("then nothing is left to do, and the successor holds both", () => {
+    const done = settled(world, change);
+    assert.deepEqual(stepsInBrief(done, change), []);
+    assert.deepEqual([keeperOf(done, change, "openshift"), keeperOf(done, change, "etcd")], [master(1), master(1)]);
+  });
+  it("whatever was done before a kill, the next run does the rest", () => {
+    for (const n of steps.keys()) {
+      const killed = steps.slice(0, n).reduce(worldAfter, world);
+      assert.equal(stepsInBrief(killed, change).length, steps.length - n);
+      assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
+    }
+  });
+  it("another leaves: nothing is to be done", () => {
+    const { world: state, change: last } = removalPlanOf(4, [3]);
+    assert.deepEqual(stepsInBrief(state, last), []);
+  });
+  it("the first two leave: the third is the successor", () => {
+    const { world: state, change: two } = removalPlanOf(5, [0, 1]);
+    assert.deepEqual(stepsInBrief(state, two), [
+      "openshift 1F 0>2",
+      "openshift 1F 0>3",
+      "openshift 1F 0>4",
+      "etcd 0A 0>2",
+    ]);
+  });
+});
+
+describe("who holds it, and who is to have it", () => {
+  const { world, change } = fourth;
+  const cases: [what: string, held: Record<number, MasterFacts["authority"]>, steps: string[]][] = [
+    ["nobody", {}, []],
+    ["the very same", { 0: [authorityFactsAt(etcdSerialPath, "0A")], 1: [authorityFactsAt(etcdSerialPath, "0A")] }, []],
+    [
+      "the same serial and another tree",
+      {
+        0: [authorityFactsAt(etcdSerialPath, "0A")],
+        1: [authorityFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
+      },
+      ["etcd 0A 0>1"],
+    ],
+    [
+      "the successor has an older one",
+      { 0: [authorityFactsAt(etcdSerialPath, "0A")], 1: [authorityFactsAt(etcdSerialPath, "09")] },
+      ["etcd 0A 0>1"],
+    ],
+    [
+      "the successor has a newer one",
+      { 0: [authorityFactsAt(etcdSerialPath, "0A")], 1: [authorityFactsAt(etcdSerialPath, "0B")] },
+      [],
+    ],
+    [
+      "by number, not by text",
+      { 0: [authorityFactsAt(etcdSerialPath, "9")], 1: [authorityFactsAt(etcdSerialPath, "10")] },
+      [],
+    ],
+    [
+      "beyond 2^64",
+      {
+        0: [authorityFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFE")],
+        1: [authorityFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFF")],
+      },
+      [],
+    ],
+    [
+      "another that stays has a newer one",
+      { 0: [authorityFactsAt(etcdSerialPath, "0A")], 2: [authorityFactsAt(etcdSerialPath, "0B")] },
+      ["etcd 0B 2>1"],
+    ],
+    ["only another that stays has one", { 2: [authorityFactsAt(etcdSerialPath, "0B")] }, ["etcd 0B 2>1"]],
+    ["the slip place of the leaver", { 0: [authorityFactsAt(slip, "0A")] }, ["etcd 0A 0>1"]],
+    [
+      "the slip place of the leaver is newer",
+      { 0: [authorityFactsAt(etcdSerialPath, "01"), authorityFactsAt(slip, "0A")] },
+      ["etcd 0A 0>1"],
+    ],
+    [
+      "the slip place of the successor is newer",
+      { 0: [authorityFactsAt(etcdSerialPath, "01")], 1: [authorityFactsAt(slip, "0A")] },
+      [],
+    ],
+    [
+      "the successor's has no key",
+      { 0: [authorityFactsAt(etcdSerialPath, "01")], 1: [authorityFactsAt(etcdSerialPath, "0A", { key: false })] },
+      ["etcd 01 0>1"],
+    ],
+    [
+      "the successor's serial is spoilt",
+      { 0: [authorityFactsAt(etcdSerialPath, "01")], 1: [authorityFactsAt(etcdSerialPath, "0x")] },
+      ["etcd 01 0>1"],
+    ],
+    [
+      "the serial is on some, older or newer",
+      { 0: [authorityFactsAt(serial, "1F")], 1: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(serial, "1E")] },
+      ["openshift 1F 0>2", "openshift 1F 0>3"],
+    ],
+    [
+      "one that stays has the newest serial",
+      { 0: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(serial, "20")] },
+      ["openshift 20 2>1", "openshift 20 2>3"],
+    ],
+    [
+      "the successor has the newest serial",
+      { 0: [authorityFactsAt(serial, "1F")], 1: [authorityFactsAt(serial, "20")] },
+      [],
+    ],
+    [
+      "all have the same serial",
+      Object.fromEntries([0, 1, 2, 3].map((n) => [n, [authorityFactsAt(serial, "1F")]])),
+      [],
+    ],
+  ];
+  for (const [what, held, steps] of cases)
+    it(what, () => {
+      const state = holding(world, held);
+      assert.deepEqual(stepsInBrief(state, change), steps);
+      assert.deepEqual(stepsInBrief(settled(state, change), change), []);
+    });
+
+  it("the place of the copy is told, whichever it is", () => {
+    const step = planAuthority(holding(world, { 0: [authorityFactsAt(slip, "0A")] }), change)[0];
+    assert.ok(step?.do === "hand-over");
+    assert.equal(step.place, slip);
+    assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\);/);
+  });
+  it("what it takes the place of is told", () => {
+    const state = holding(world, {
+      0: [authorityFactsAt(etcdSerialPath, "0A")],
+      1: [authorityFactsAt(etcdSerialPath, "09")],
+    });
+    assert.match(planAuthority(state, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
+  });
+  it("a holder in the middle leaves; of equal serials the first of the inventory gives it on", () => {
+    const middle = removalPlanOf(4, [2]);
+    const state = holding(middle.world, {
+      2: [authorityFactsAt(etcdSerialPath, "0A"), authorityFactsAt(serial, "1F")],
+    });
+    assert.deepEqual(stepsInBrief(state, middle.change), [
+      "openshift 1F 2>0",
+      "openshift 1F 2>1",
+      "openshift 1F 2>3",
+      "etcd 0A 2>0",
+    ]);
+    const [first = assert.fail()] = planAuthority(state, middle.change);
+    assert.deepEqual(stepsInBrief(worldAfter(state, first), middle.change), [
+      "openshift 1F 0>1",
+      "openshift 1F 0>3",
+      "etcd 0A 2>0",
+    ]);
+    assert.deepEqual(stepsInBrief(settled(state, middle.change), middle.change), []);
+  });
+  it("a copy on the last that leaves, with another tree, harms the first's nothing", () => {
+    const last = removalPlanOf(4, [3]);
+    const state = holding(last.world, {
+      0: [authorityFactsAt(etcdSerialPath, "0A")],
+      3: [authorityFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
+    });
+    assert.deepEqual(stepsInBrief(state, last.change), []);
+  });
+  it("a holder that stays and is not the first of the inventory stays it, when another leaves", () => {
+    const last = removalPlanOf(4, [3]);
+    assert.deepEqual(
+      stepsInBrief(holding(last.world, { 1: [authorityFactsAt(etcdSerialPath, "0A")] }), last.change),
+      [],
+    );
+  });
+
+  describe("the order is the inventory's", () => {
+    it("of [etcd]: another first, another successor", () => {
+      const state = withInventory(world, etcdGroup([0, 3, 2, 1]));
+      assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>3");
+      assert.deepEqual(stepsInBrief(state, change).slice(0, 3), stepsInBrief(world, change).slice(0, 3));
+    });
+    it("of equal holders the first in the inventory", () => {
+      const state = withInventory(world, etcdGroup([3, 2, 1, 0]));
+      const alike = holding(state, {
+        0: [authorityFactsAt(etcdSerialPath, "0A")],
+        2: [authorityFactsAt(etcdSerialPath, "0A")],
+      });
+      assert.equal(custodyOf(alike, change, "etcd").holder?.host, master(2));
+      assert.equal(
+        custodyOf(
+          holding(world, { 0: [authorityFactsAt(etcdSerialPath, "0A")], 2: [authorityFactsAt(etcdSerialPath, "0A")] }),
+          change,
+          "etcd",
+        ).holder?.host,
+        master(0),
+      );
+    });
+    it("aliases by ansible_host", () => {
+      const state = withInventory(world, (text) =>
+        swap(
+          text,
+          "[etcd]\nmaster-[0:3].example.com\n",
+          "[etcd]\ne0 ansible_host=192.168.55.8\ne2 ansible_host=192.168.55.13\ne1 ansible_host=192.168.55.12\n",
+        ),
+      );
+      assert.deepEqual(stepsInBrief(state, change).at(-1), "etcd 0A 0>2");
+    });
+    for (const [what, inventory] of [
+      ["cannot be read", { unreachable: "ENOENT" }],
+      ["is not understood", inventoryOfFile("/h", "[etcd\n")],
+      ["lists nobody", inventoryOfFile("/h", "[lb]\nlb-0.example.com\n")],
+    ] as const)
+      it(`as declared when the inventory ${what}`, () =>
+        assert.deepEqual(stepsInBrief({ ...world, inventory }, change), stepsInBrief(world, change)));
+  });
+});
+
+describe("the holder is gone", () => {
+  const { world } = fourth;
+  const change = changeWithout(4, [0], [`host-gone:${master(0)}`]);
+  const gone = unreachable(world, master(0));
+  const all = [authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A")];
+  const days = ["2026-11-22T10:00:00.000Z", "2026-11-21T10:00:00.000Z"] as const;
+
+  it("from the newest archive, its age and hash told", () => {
+    const state = withArchives(gone, 0, archivedAuthorityOf(all, days[0]), archivedAuthorityOf(all, days[1]));
+    const steps = planAuthority(state, change);
+    assert.deepEqual(
+      stepsInBrief(state, change),
+      [1, 2, 3].map((n) => `openshift 1F 2026-11-22>${n}`).concat("etcd 0A 2026-11-22>1"),
+    );
+    assert.match(
+      steps[0]?.title ?? "",
+      new RegExp(
+        `from the archive /srv/backups/2026-11-22\\.tar\\.gz of master-0\\.example\\.com, taken 2026-11-22T10:00:00\\.000Z, sha256 ${sha256OfText(days[0]).slice(0, 12)}; proved`,
+      ),
+    );
+  });
+  it("killed in between, the next run does the rest; then nothing is left", () => {
+    const state = withArchives(gone, 0, archivedAuthorityOf(all));
+    const steps = planAuthority(state, change);
+    for (const n of steps.keys()) {
+      const killed = steps.slice(0, n).reduce(worldAfter, state);
+      assert.equal(stepsInBrief(killed, change).length, steps.length - n);
+      assert.deepEqual(stepsInBrief(settled(killed, change), change), []);
+    }
+  });
+  it("the newest that has it, for each of the two", () =>
+    assert.deepEqual(
+      stepsInBrief(
+        withArchives(
+          gone,
+          0,
+          archivedAuthorityOf(all.slice(1), days[0]),
+          archivedAuthorityOf(all.slice(0, 1), days[1]),
+        ),
+        change,
+      ),
+      [1, 2, 3].map((n) => `openshift 1F 2026-11-21>${n}`).concat("etcd 0A 2026-11-22>1"),
+    ));
+  it("a survivor's newer serial goes first, an older one does not", () => {
+    const state = withArchives(gone, 0, archivedAuthorityOf(all));
+    const newer = withMaster(state, master(1), {
+      authority: [authorityFactsAt(etcdSerialPath, "0B"), authorityFactsAt(serial, "20")],
+    });
+    assert.deepEqual(stepsInBrief(newer, change), []);
+    assert.equal(
+      stepsInBrief(withMaster(state, master(1), { authority: [authorityFactsAt(etcdSerialPath, "09")] }), change).at(
+        -1,
+      ),
+      "etcd 0A 2026-11-20>1",
+    );
+  });
+  it("an archive of another authority than the survivors' counts for nothing", () => {
+    const foreign = archivedAuthorityOf([
+      authorityFactsAt(etcdSerialPath, "FF", { certificate: [sha256OfText("foreign")] }),
+    ]);
+    const state = withMaster(withArchives(gone, 0, foreign), master(1), {
+      authority: [authorityFactsAt(etcdSerialPath, "01")],
+    });
+    assert.deepEqual(stepsInBrief(state, change), []);
+  });
+  it("encrypted without an identity: none; with one: taken", () => {
+    const archive = { ...archivedAuthorityOf(all), stored: { sha256: sha256OfText("age"), bytes: 1 } };
+    const state = withArchives(gone, 0, archive);
+    assert.deepEqual(stepsInBrief(state, change), []);
+    const backup = { ...change.settings.backup, identity: "~/age.key" };
+    assert.equal(stepsInBrief(state, { ...change, settings: { ...change.settings, backup } }).length, 4);
+  });
+  it("archives of a host that answers count for nothing", () => {
+    const newer = archivedAuthorityOf(all.map((authority) => ({ ...authority, serial: "FFFF" })));
+    assert.deepEqual(stepsInBrief(withArchives(world, 0, newer), change), stepsInBrief(world, change));
+  });
+  it("no archive: nothing to do, which Preflight refuses", () => assert.deepEqual(stepsInBrief(gone, change), []));
+  it("not acknowledged: unanswered", () =>
+    assert.throws(
+      () => planAuthority(gone, fourth.change),
+      (error) => error instanceof Unanswered,
+    ));
+  it("a survivor that cannot be asked: unanswered", () =>
+    assert.throws(
+      () => planAuthority(unreachable(world, master(2)), fourth.change),
+      (error) => error instanceof Unanswered,
+    ));
+});
+
+describe("what is refused is not planned", () => {
+  it("a distrusted authority", () => {
+    const state = withMaster(fourth.world, master(3), { trust: { openshift: [], etcd: [] } });
+    assert.throws(
+      () => planAuthority(state, fourth.change),
+      (error) =>
+        error instanceof Refusal && !(error instanceof Unanswered) && /is not the cluster's/.test(error.message),
+    );
+  });
+});
+
+it("whoever holds what: the plan, carried out, leaves nothing to do and lowers no serial", () => {
+  const place = fc.record({
+    path: fc.constantFrom(serial, etcdSerialPath, slip),
+    serial: fc.integer({ min: 1, max: 30 }),
+  });
+  const held = fc.array(fc.uniqueArray(place, { selector: ({ path }) => path, maxLength: 3 }), {
+    minLength: 4,
+    maxLength: 4,
+  });
+  const leaving = fc.constantFrom([0], [1], [3], [0, 2], [2, 3]);
+  fc.assert(
+    fc.property(held, leaving, (all, gone) => {
+      const { world, change } = removalPlanOf(4, gone);
+      const state = holding(
+        world,
+        all.map((places) => places.map((place) => authorityFactsAt(place.path, place.serial.toString(16)))),
+      );
+      const done = settled(state, change);
+      assert.deepEqual(stepsInBrief(done, change), []);
+      for (const name of ["openshift", "etcd"] as const) {
+        const before = custodyOf(state, change, name).holder;
+        const now = custodyOf(done, withLeaving(change, {}), name).holder;
+        assert.equal(now?.serial, before?.serial);
+      }
+    }),
+  );
+});
+
+describe("what read tells", () => {
+  const world = healthyWorld(4);
+  const change = changeWithout(4, []);
+  const recorded = { openshift: master(0), etcd: master(0) };
+  it("all as recorded, or nothing recorded yet", () => {
+    assert.deepEqual(authorityNotes(world, change, recorded), []);
+    assert.deepEqual(authorityNotes(world, change, undefined), []);
+    assert.deepEqual(authorityNotes(world, change, { openshift: "", etcd: "" }), []);
+  });
+  it("lost", () =>
+    assert.deepEqual(
+      authorityNotes(
+        withMaster(world, master(0), { authority: [authorityFactsAt(etcdSerialPath, "0A")] }),
+        change,
+        recorded,
+      ),
+      [`${master(0)} held OpenShift's CA (ca.serial.txt) and has it no more: no declared master has it`],
+    ));
+  it("moved by hand", () =>
+    assert.deepEqual(
+      authorityNotes(
+        holding(world, { 0: [authorityFactsAt(serial, "1F")], 2: [authorityFactsAt(etcdSerialPath, "0A")] }),
+        change,
+        recorded,
+      ),
+      [`${master(0)} held etcd's CA (/etc/etcd/ca) and has it no more: it is on ${master(2)} now`],
+    ));
+  it("without its key it is lost", () =>
+    assert.equal(
+      authorityNotes(
+        holding(world, { 0: [authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A", { key: false })] }),
+        change,
+        recorded,
+      ).length,
+      1,
+    ));
+  it("a holder that cannot be asked, or is declared no more, is not lost", () => {
+    assert.deepEqual(authorityNotes(unreachable(world, master(0)), change, recorded), []);
+    const { world: state, change: less } = fourth;
+    assert.deepEqual(authorityNotes(settled(state, less), less, recorded), []);
+  });
+  it("doubled", () => {
+    const state = withMaster(world, master(2), {
+      authority: [authorityFactsAt(etcdSerialPath, "01", { certificate: [sha256OfText("x")] })],
+    });
+    assert.match(
+      authorityNotes(state, change, recorded).join("\n"),
+      /^etcd's CA .* is not one but several: master-0.*; master-2.*$/,
+    );
+    assert.deepEqual(
+      authorityNotes(
+        withMaster(world, master(2), { authority: [authorityFactsAt(etcdSerialPath, "01")] }),
+        change,
+        recorded,
+      ),
+      [],
+    );
+  });
+});
+
+describe("the signers that the first master alone has", () => {
+  const { world, change } = fourth;
+  const [logging, catalog] = signerFolders;
+  const planned = (state: World, change: Change) =>
+    planAuthority(state, change).flatMap((step) =>
+      step.do === "take-signer" ? [`${step.folder} ${"host" in step.from ? "host" : "archive"}>${step.host}`] : [],
+    );
+  const having = withMaster(world, master(0), { signers: signerFolders });
+
+  it("go to the first that stays, and are there then", () => {
+    assert.deepEqual(planned(having, change), [`${logging} host>${master(1)}`, `${catalog} host>${master(1)}`]);
+    assert.deepEqual(planned(settled(having, change), change), []);
+  });
+  it("not where one that stays has them", () =>
+    assert.deepEqual(planned(withMaster(having, master(3), { signers: [logging] }), change), [
+      `${catalog} host>${master(1)}`,
+    ]));
+  it("not where their master stays", () =>
+    assert.deepEqual(
+      planned(
+        withMaster(removalPlanOf(4, [3]).world, master(0), { signers: signerFolders }),
+        removalPlanOf(4, [3]).change,
+      ),
+      [],
+    ));
+  it("of a dead host out of its archive", () => {
+    const archive = {
+      ...archivedAuthorityOf([authorityFactsAt(serial, "1F"), authorityFactsAt(etcdSerialPath, "0A")]),
+      signers: signerFolders,
+    };
+    const dead = withArchives(unreachable(world, master(0)), 0, archive);
+    const accepting = removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change;
+    assert.deepEqual(planned(dead, accepting), [`${logging} archive>${master(1)}`, `${catalog} archive>${master(1)}`]);
+  });
+});
+
+describe("the first master is dead, and nothing of it was ever archived", () => {
+  const dead = unreachable(fourth.world, master(0));
+  const accepting = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
+  it("acknowledged, OpenShift's serial begins anew on every master, above all that were given", () => {
+    const steps = stepsInBrief(dead, accepting);
+    assert.deepEqual(
+      steps.map((step) => step.replace(/ [0-9A-F]{10} /, " … ")),
+      ["openshift … new>1", "openshift … new>2", "openshift … new>3"],
+    );
+    const begun = Number.parseInt(steps[0]?.split(" ")[1] ?? "", 16);
+    assert.ok(begun > 2 ** 32 && begun < 2 ** 53, String(begun));
+    assert.deepEqual(stepsInBrief(settled(dead, accepting), accepting), []);
+  });
+  it("killed in between, the others get what the first of them has", () => {
+    const [first] = planAuthority(dead, accepting);
+    const next = stepsInBrief(worldAfter(dead, first ?? assert.fail()), accepting);
+    assert.deepEqual(
+      next.map((step) => step.replace(/ [0-9A-F]{10} /, " … ")),
+      ["openshift … 1>2", "openshift … 1>3"],
+    );
+  });
+  it("else nothing begins anew", () =>
+    assert.deepEqual(stepsInBrief(dead, removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change), []));
+});

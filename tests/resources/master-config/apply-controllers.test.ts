@@ -1,0 +1,59 @@
+/**
+ * No API restarts before the controllers are led. The host and the clock are played; the lab's tests have real leases.
+ */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, it, mock } from "node:test";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { controllersAreLed } from "../../../providers/resources/master-config/apply-restart-api.ts";
+import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { master, probed, removalPlanOf } from "../../support/world.ts";
+
+const { change } = removalPlanOf(4, [3]);
+const playedLeases = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
+const startTime = Date.now();
+
+/** @param renews what a lease's time is now, in seconds since the start */
+function contextWithLeases(renews: (name: string, now: number) => number): {
+  context: StepContext;
+  asked: () => number;
+} {
+  let asked = 0;
+  const run = () => {
+    asked += 1;
+    const rows = playedLeases.map((name) => {
+      const renewTime = new Date(renews(name, (Date.now() - startTime) / 1000) * 1000).toISOString();
+      return `${name}|${JSON.stringify({ holderIdentity: master(0), renewTime })}\n`;
+    });
+    return Promise.resolve({
+      code: 0,
+      stdout: probed({ leaders: [rows.join(""), 0], leases: ["none", 1] }),
+      stderr: "",
+    });
+  };
+  const session = { host: () => ({ ask: run }) } as unknown as StepContext["session"];
+  return { context: { session, change, learnt: nothingLearnt, say: () => undefined }, asked: () => asked };
+}
+
+beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: startTime }));
+afterEach(() => mock.timers.reset());
+
+it("renewed every 2 s: three questions at most", async () => {
+  const { context, asked } = contextWithLeases((_name, now) => now - (now % 2));
+  assert.equal(await withPlayedClock(() => controllersAreLed(context, master(1))), undefined);
+  assert.ok(asked() <= 4, `${asked()} questions`);
+});
+
+it("one of the three is taken over after 20 s: waited for", async () => {
+  const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" && now < 20 ? 0 : now));
+  assert.equal(await withPlayedClock(() => controllersAreLed(context, master(1))), undefined);
+  assert.ok(Date.now() - startTime >= 20_000);
+});
+
+it("one that nobody takes over ends it after two minutes, with what was seen", async () => {
+  const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" ? 0 : now));
+  assert.match(
+    await failureInNoTime(() => controllersAreLed(context, master(1))),
+    /^the controllers are led before the API of master-1\.example\.com restarts: not so after 12\d s; last seen: the lease kube-scheduler is with master-0\.example\.com, which did not renew it for 12\d s$/,
+  );
+});

@@ -1,0 +1,147 @@
+/** One API's restart, on hosts and a clock that are played; the lab's tests restart real ones. */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, it, mock } from "node:test";
+import { apiManifestPath } from "../../../providers/cluster/master/restart-annotation.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import { sha256Hex } from "../../../providers/formats/text/sha256.ts";
+import { RemoteError } from "../../../providers/remote/host/errors.ts";
+import { replaceStops } from "../../../providers/remote/host/replace-script.ts";
+import { restartMaster } from "../../../providers/resources/master-config/apply-restart-api.ts";
+import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
+import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { master, probed, removalPlanOf } from "../../support/world.ts";
+
+const { world, change } = removalPlanOf(4, [3]);
+const plannedRestarts = planMasterConfig(world, change).filter((step) => step.do === "restart-master");
+
+/** The process on the API's port, and its answer to the question for readiness. */
+type ApiState = readonly [pid: string, answer: string];
+const oldApi: ApiState = ["100", "ok 200"];
+const noApi: ApiState = ["", " 000"];
+const startingApi: ApiState = ["200", "not yet 500"];
+const newApi: ApiState = ["200", "ok 200"];
+
+const manifest = "kind: Pod\nmetadata:\n  name: master-api\n";
+
+class RestartedApi {
+  /** Seconds after the restart at which the API was asked for its listener. */
+  readonly listenerAskedAt: number[] = [];
+  /** The commands that requested a restart, and the lines that stay on the screen. */
+  readonly requests: string[] = [];
+  readonly shown: string[] = [];
+  /** The exit status of the manifest's replacement, or its lost answer. */
+  replacement: number | "lost" = 0;
+  backOffs = "";
+  log = "I0101 starting";
+  readonly #states: readonly ApiState[];
+  #restartedAt: number | undefined;
+
+  /** @param states each lasts 10 s from the restart on, and the last for ever */
+  constructor(...states: ApiState[]) {
+    this.#states = states;
+  }
+  get seconds(): number {
+    return this.#restartedAt === undefined ? -1 : (Date.now() - this.#restartedAt) / 1000;
+  }
+  restart(step: Step<"restart-master"> = plannedRestarts[0] ?? assert.fail()): Promise<void> {
+    const run = (_script: string, { what }: { what: string }): Promise<object> => {
+      const isReplacement = what.startsWith("replacing");
+      if (isReplacement || what === "restarting api") {
+        this.requests.push(what.split(" ")[0] ?? "");
+        this.#restartedAt = Date.now();
+      }
+      if (isReplacement && this.replacement === "lost")
+        return Promise.reject(new RemoteError({ host: step.host, what, outcome: "unknown", seen: "no answer" }));
+      const stdout = this.#answer(what);
+      return Promise.resolve({
+        code: isReplacement ? this.replacement : 0,
+        stdout,
+        bytes: Buffer.from(stdout),
+        stderr: "",
+      });
+    };
+    const show = (text: string) => Promise.resolve(this.shown.push(text));
+    const session = {
+      run: "120000-abcdef",
+      host: (name: string, address: string) => ({ name, address, ask: run, run }),
+      permit: () => Promise.resolve(),
+      pages: { found: show, log: { page: show } },
+    } as unknown as StepContext["session"];
+    return restartMaster({ session, change, learnt: nothingLearnt, say: () => undefined }, { ...step, balancers: [] });
+  }
+  #answer(what: string): string {
+    const at = Math.min(Math.floor(this.seconds / 10), this.#states.length - 1);
+    const [pid, answer] = this.#states[at] ?? oldApi;
+    const now = new Date().toISOString().replace(/\.\d+Z/, "Z");
+    if (what === `reading ${apiManifestPath}`) return `${apiManifestPath}\0${sha256Hex(manifest)}\0${manifest}`;
+    if (what.startsWith("looking for")) return apiManifestPath;
+    if (what === "reading the kubelet's back-offs") return this.backOffs;
+    if (what === "asking what its API said last") return this.log;
+    if (what === "asking for readiness") return `/healthz/ready ${answer}\n`;
+    if (what.startsWith("asking who listens")) {
+      this.listenerAskedAt.push(this.seconds);
+      return `${pid}\n`;
+    }
+    const lease = JSON.stringify({ holderIdentity: master(0), renewTime: now });
+    const leaders = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
+    return probed({
+      leaders: [leaders.map((name) => `${name}|${lease}\n`).join(""), 0],
+      leases: ["none", 1],
+    });
+  }
+}
+
+beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() }));
+afterEach(() => mock.timers.reset());
+
+it("the old process is never taken for the new one, however ready it is", async () =>
+  assert.match(
+    await failureInNoTime(() => new RestartedApi(oldApi).restart()),
+    /replaces the API's pod: not so after 12\d s; last seen: the old process still listens on port 8443; check/,
+  ));
+
+it("ends when a new process is ready; once that answers, nobody asks who listens", async () => {
+  const api = new RestartedApi(oldApi, noApi, startingApi, newApi);
+  assert.equal(await withPlayedClock(() => api.restart()), undefined);
+  assert.ok(api.seconds >= 30 && api.seconds < 33, `after ${api.seconds} s`);
+  assert.equal(api.listenerAskedAt.filter((seconds) => seconds >= 20).length, 1);
+});
+
+it("a new process that ends again is missed", async () => {
+  const api = new RestartedApi(startingApi, noApi, ["300", "ok 200"]);
+  assert.equal(await withPlayedClock(() => api.restart()), undefined);
+  assert.ok(api.listenerAskedAt.some((seconds) => seconds >= 20));
+});
+
+const slowApi = (): RestartedApi => new RestartedApi(noApi, noApi, noApi, noApi, noApi, newApi);
+
+it("a slow start is not reported, even with an error in the log", async () => {
+  const api = Object.assign(slowApi(), { log: "E0101 could not reach an aggregated server" });
+  await withPlayedClock(() => api.restart());
+  assert.deepEqual([api.requests, api.shown], [["replacing"], []]);
+});
+
+it("an API that crashes is reported with its last words, and with the kubelet's wait", async () => {
+  const api = Object.assign(slowApi(), { log: "Error: no such file", backOffs: "10s\n20s\n" });
+  await withPlayedClock(() => api.restart());
+  assert.equal(api.shown.length, 1);
+  assert.match(api.shown.join(), /it said last: Error: no such file\n.* starts it again within 20 s/);
+});
+
+it("master-restart is used if the manifest cannot be replaced, and its back-off is no fault", async () => {
+  const api = Object.assign(slowApi(), { replacement: replaceStops.arrival.exit, backOffs: "1m20s\n" });
+  await withPlayedClock(() => api.restart());
+  assert.deepEqual(api.requests, ["replacing", "restarting"]);
+  assert.match(
+    api.shown.join("\n"),
+    /^.*could not be edited.*\n.*waits 80 s before it starts the API. No action is needed.$/,
+  );
+});
+
+it("master-restart is not used if the manifest may have been replaced", async () => {
+  const api = Object.assign(slowApi(), { replacement: "lost" as const });
+  assert.match(await failureInNoTime(() => api.restart()), /how much of it was done is unknown/);
+  assert.deepEqual(api.requests, ["replacing"]);
+});

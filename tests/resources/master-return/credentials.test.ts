@@ -1,0 +1,82 @@
+/** Which credentials are taken from which archive; the archives are tar's own. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { lookAtCredentials } from "../../../providers/backup/collect-credentials.ts";
+import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
+import { readArchivedFiles } from "../../../providers/backup/store/master-archives.ts";
+import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
+import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access.ts";
+import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
+import { changeWithout, master } from "../../support/world.ts";
+import { CredentialTree } from "../retirement-report/credential-tree.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "return-credentials-"));
+after(() => rmSync(folder, { recursive: true }));
+const { settings } = changeWithout(3, []);
+const [config, key] = ["/etc/origin/master/master-config.yaml", "/etc/origin/master/master.server.key"];
+
+async function archived(name: string, year: number, machineId = "ab"): Promise<string> {
+  const archive = join(folder, name, `${year}.tar`);
+  mkdirSync(join(folder, name), { recursive: true });
+  const script = `cd "$(mktemp -d -p .)" && mkdir -p etc/origin/master && cd etc/origin/master
+echo ${year} >master-config.yaml && echo secret >a.key && ln a.key master.server.key && echo public >ca.crt
+cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
+  execFileSync("sh", ["-c", script, "sh", archive], { cwd: folder });
+  const entries: ArchiveEntry[] = [];
+  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  const about = { host: name, machineId, takenAt: `${year}-01-01T00:00:00.000Z`, paths: ["/etc/origin"] };
+  writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive), entries }));
+  return archive;
+}
+
+/** On a host that has only a.key left. */
+async function missingOn(name: string, isLinked = false): ReturnType<typeof lookAtCredentials> {
+  const tree = new CredentialTree({ "/etc/origin/master/a.key": "secret\n" });
+  if (isLinked) {
+    renameSync(tree.path("/etc/origin/master"), tree.path("/etc/origin/moved"));
+    symlinkSync("moved", tree.path("/etc/origin/master"));
+  }
+  const session = { settings, archive: folder, host: () => tree.remote() };
+  const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine: "ab" } as const;
+  try {
+    return await lookAtCredentials(session as unknown as LookAccess, name, returning, tree.root);
+  } finally {
+    tree.remove();
+  }
+}
+
+test("what is missing comes from the newest whole archive of that machine, a hard link as a file", async () => {
+  const name = master(3);
+  await archived(name, 2023);
+  const archive = await archived(name, 2024);
+  appendFileSync(await archived(name, 2025), "altered");
+  await archived(name, 2026, "cd");
+  const missing = await missingOn(name);
+  assert.ok(missing !== undefined && "paths" in missing);
+  assert.deepEqual([missing.archive, missing.paths, missing.masterConfig?.text], [archive, [config, key], "2024\n"]);
+  const { files } = await readArchivedFiles(archive, [key], settings);
+  assert.deepEqual(
+    files.map(({ entry, bytes }) => [entry.path, entry.type, String(bytes)]),
+    [[key.slice(1), "file", "secret\n"]],
+  );
+});
+
+test("without an archive, or with an altered one, the reason is told", async () => {
+  const name = master(4);
+  assert.match(
+    JSON.stringify(await missingOn(name)),
+    /it lacks \S+master-config\.yaml.* no archive of this machine in/,
+  );
+  appendFileSync(await archived(name, 2025), "altered");
+  assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is not what was backed up/);
+});
+
+test("a file that cannot be restored in its place is refused in the preview", async () => {
+  await archived(master(5), 2025);
+  assert.match(JSON.stringify(await missingOn(master(5), true)), /"unknown":.* reached through a link/);
+});

@@ -1,0 +1,47 @@
+/** Which images a new machine needs, and the commands that pull them. */
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { collectLacks } from "../../../providers/backup/new-machine/collect-prerequisites.ts";
+import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
+import { probed } from "../../support/world.ts";
+
+const digest = `sha256:${"a".repeat(64)}`;
+const archived = { packages: "", images: ["r:5000/cp:v3.11"] };
+
+function hostThatSays(answers: Record<string, string>): RemoteHost {
+  const ask = (_script: string, { what }: CommandOptions) =>
+    Promise.resolve({ stdout: Object.entries(answers).find(([key]) => what.includes(key))?.[1] ?? "" });
+  return { name: "new", ask } as unknown as RemoteHost;
+}
+
+const machine = (runtime: string, sandbox: string, images = ""): RemoteHost =>
+  hostThatSays({ packages: probed({ runtime, sandbox, images }) });
+
+const daemonSets = "row&name=sdn&image=openshift%2Fnode%3Av3.11\nrow&name=ovs&image=+\nrow&name=other&image=x\nend\n";
+const peer = hostThatSays({
+  "listing images": probed({ sandbox: "row&image=r/pod:v3.11.0\nend\n", daemonsets: [daemonSets, 0] }),
+  digests: probed({ 0: `mirror/cp@${digest}\nr:5000/cp@${digest}\n`, 1: `docker.io/openshift/node@${digest}\n` }),
+});
+
+it("the static pods', the DaemonSets' and the sandbox's image are pulled by digest, or else by tag", async () => {
+  const { lacks, notes } = await collectLacks(machine("docker", "r/pod:v3.11.0"), [hostThatSays({}), peer], archived);
+  assert.deepEqual(lacks.images, [
+    `docker pull r:5000/cp@${digest} && docker tag r:5000/cp@${digest} r:5000/cp:v3.11`,
+    `docker pull docker.io/openshift/node@${digest} && docker tag docker.io/openshift/node@${digest} openshift/node:v3.11`,
+    "docker pull r/pod:v3.11.0",
+  ]);
+  assert.deepEqual([lacks.withoutDigest, notes], [["r/pod:v3.11.0"], []]);
+});
+
+it("CRI-O gets an image by digest through skopeo", async () => {
+  const { lacks } = await collectLacks(machine("crictl", "r/pause:1", "openshift/node:v3.11\n"), [peer], archived);
+  assert.deepEqual(lacks.images, [
+    `skopeo copy docker://r:5000/cp@${digest} containers-storage:r:5000/cp:v3.11`,
+    "crictl pull r/pause:1",
+  ]);
+});
+
+it("if no master lists its images, that is a note", async () => {
+  const { lacks, notes } = await collectLacks(machine("docker", "", "r:5000/cp:v3.11\n"), [hostThatSays({})], archived);
+  assert.deepEqual([lacks.images, notes], [[], ["the pod and node images of new could not be checked: no answer"]]);
+});

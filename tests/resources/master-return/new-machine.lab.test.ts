@@ -1,0 +1,296 @@
+/** An empty machine and a master's archive: tar's own archives, put back through a throw-away sshd below a folder. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { placeOnHost } from "../../../providers/backup/collect-credentials.ts";
+import { lookAtNewMachine } from "../../../providers/backup/new-machine/collect.ts";
+import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
+import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
+import { masterFacts } from "../../../providers/cluster/master/facts.ts";
+import { machineProbe, parseMissing } from "../../../providers/cluster/master/prerequisites.ts";
+import type { MachineSeen, MasterArchive } from "../../../providers/cluster/master/return-facts.ts";
+import type { LookAccess } from "../../../providers/engine/lifecycle/fact-access.ts";
+import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
+import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
+import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { knockScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
+import { unpackMaster } from "../../../providers/resources/master-return/new-machine/apply.ts";
+import { type Sshd, startSshd } from "../../remote/sshd.ts";
+import { changeWithout, probed, sha256OfText } from "../../support/world.ts";
+
+const top = realpathSync(mkdtempSync(join(tmpdir(), "new-machine-")));
+const machine = "0123456789abcdef0123456789abcdef";
+const defaults = changeWithout(3, []).settings;
+const settings = { ...defaults, backup: { ...defaults.backup, directory: join(top, "backup") } };
+let sshd: Sshd;
+let connections: Connections;
+before(async () => {
+  sshd = await startSshd();
+  connections = new Connections(sshd.settings());
+});
+after(async () => {
+  await connections.close();
+  await sshd.stop();
+  rmSync(top, { recursive: true, force: true });
+});
+
+const shell = (script: string, cwd = top): string => execFileSync("sh", ["-ec", script], { cwd, encoding: "utf8" });
+const pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+const oldMaster = `put() { mkdir -p "$(dirname "$1")"; printf '%s\\n' "\${2:-$1}" >"$1"; }
+for file in etc/origin/master/master-config.yaml etc/origin/master/a.key etc/origin/node/pods/etcd.yaml etc/sysconfig/docker \\
+  etc/sysconfig/network-scripts/ifcfg-eth0 etc/pki/entitlement/a.pem etc/pki/ca-trust/source/anchors/a.crt srv/audit/policy \\
+  etc/origin/node/certificates/client-2026.pem etc/systemd/system/origin-node.service usr/local/bin/master-restart \\
+  etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE etc/origin/openvswitch/conf.db etc/cni/net.d/80-openshift-network.conf; do put $file; done
+put etc/origin/node/pods/apiserver.yaml 'spec:
+  containers:
+  - image: r/cp:v3.11
+  volumes: [{hostPath: {path: /etc/pki}}, {hostPath: {path: /srv/audit/}}]'
+put etc/origin/master/ca.crt '# the authority
+${pem}'
+put packages.txt origin-node-3.11.0-1.el7.x86_64
+chmod 600 etc/origin/master/a.key; chmod 500 usr/local/bin/master-restart; chmod 700 etc/origin
+ln etc/origin/master/a.key etc/origin/master/b.key; ln -s client-2026.pem etc/origin/node/certificates/client-current.pem`;
+
+async function archived(name: string, year: number, more = ""): Promise<string> {
+  const [archive, tree] = [
+    join(top, name, `${name}-${year}0101-000000-abcdef.tar.gz`),
+    mkdtempSync(join(top, "tree-")),
+  ];
+  mkdirSync(join(top, name), { recursive: true });
+  const names =
+    "etc/origin etc/sysconfig etc/pki etc/cni etc/multipath.conf srv/audit etc/systemd/system/* usr/local/bin/*";
+  const paths = shell(`${oldMaster}\n${more}\nls -d ${names} 2>/dev/null || :`, tree).trim().split("\n");
+  shell(`tar --sort=name -czf ${archive} *.txt ${paths.join(" ")}`, tree);
+  const entries: ArchiveEntry[] = [];
+  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  const about = {
+    host: name,
+    machineId: "ab",
+    takenAt: `${year}-01-01T00:00:00.000Z`,
+    paths: paths.map((path) => `/${path}`),
+  };
+  writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive), entries }));
+  return archive;
+}
+
+/** On a machine that has no file, no package of OpenShift and no image. */
+function seenOn(name: string, hasMultipathConf = false): Promise<MachineSeen> {
+  const own = `file 600 0 0 ${"0".repeat(64)}`;
+  const files = (list: Buffer): string =>
+    [...String(list).matchAll(/(\d+)\0([^\0]*)\0[^\0]*\0/g)]
+      .map(([, n = "", path]) => `${n} ${hasMultipathConf && path === "etc/multipath.conf" ? own : "absent"}\n`)
+      .join("");
+  const ask = (_script: string, { stdin }: CommandOptions) =>
+    Promise.resolve({
+      stdout: stdin ? files(stdin as Buffer) : probed({ packages: "bash-4.2-1.x86_64\n", images: "" }),
+    });
+  const peer = {
+    ask: () => Promise.resolve({ stdout: probed({ daemonsets: ["end\n", 0] }) }),
+  } as unknown as RemoteHost;
+  const session = { settings, archive: top } as LookAccess;
+  return lookAtNewMachine(session, { name, ask } as unknown as RemoteHost, masterFacts(probed({})), [peer]);
+}
+
+async function archiveFor(name: string, hasMultipathConf = false): Promise<MasterArchive> {
+  const { archive } = await seenOn(name, hasMultipathConf);
+  return "unknown" in archive ? assert.fail(archive.unknown) : archive;
+}
+
+describe("the archive", () => {
+  it("is the newest whole one; the machine is judged by what it will have", async () => {
+    await archived("a", 2023);
+    const newest = await archived("a", 2024);
+    appendFileSync(await archived("a", 2025), "altered");
+    await archived("a", 2026, "rm etc/origin/node/pods/apiserver.yaml");
+    const { archive, passedOver, lacks } = await archiveFor("a");
+    assert.equal(archive, newest);
+    assert.match(passedOver.join(), /^\S+a-2025\S+\.tar\.gz is not what was backed up/);
+    assert.deepEqual(
+      [lacks.packages, lacks.images],
+      ["yum install origin-node-3.11.0-1.el7.x86_64", ["docker pull r/cp:v3.11"]],
+    );
+    const { facts } = await seenOn("a");
+    assert.deepEqual([facts.disabledPods, facts.nodeService?.unit], [["apiserver.yaml", "etcd.yaml"], "origin-node"]);
+    assert.equal(facts.trust.openshift[1], sha256OfText(pem));
+  });
+
+  it("is not one with a damaged manifest or a future date, and both are named", async () => {
+    const whole = await archived("d", 2024);
+    writeFileSync(manifestPath(await archived("d", 2025)), '{"host":');
+    await archived("d", 2999);
+    const { archive, passedOver } = await archiveFor("d");
+    assert.equal(archive, whole);
+    assert.match(
+      passedOver.join(),
+      /^the manifest of \S+d-2025\S+ is missing or damaged,\S+d-2999\S+ is dated in the future$/,
+    );
+  });
+
+  it("of an earlier release works, and a note lists what it did not save", async () => {
+    await archived("e", 2024);
+    assert.match(
+      String((await archiveFor("e")).notes),
+      /lacks \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned: /,
+    );
+  });
+
+  it("does not replace the machine's own multipath.conf", async () => {
+    await archived("f", 2024, "put etc/multipath.conf; put absent.txt '/etc/firewalld\n/etc/tuned'");
+    const [without, withOwn] = [await archiveFor("f"), await archiveFor("f", true)];
+    assert.deepEqual([without.paths.includes("/etc/multipath.conf"), without.notes], [true, []]);
+    assert.ok(!withOwn.paths.includes("/etc/multipath.conf"));
+    assert.match(String(withOwn.notes), /^f keeps its own \/etc\/multipath\.conf/);
+  });
+
+  const cases: [string, string | undefined, RegExp][] = [
+    ["none", undefined, /has no whole archive of it/],
+    [
+      "older",
+      "rm -r etc/systemd usr",
+      /lacks the node's unit or \/usr\/local\/bin\/master-restart, as all do that a release before 0\.8\.0/,
+    ],
+    [
+      "atomic",
+      "echo WorkingDirectory=/var/lib/containers/atomic/node.0 >etc/systemd/system/origin-node.service",
+      /is of an Atomic Host/,
+    ],
+    [
+      "linked",
+      "ln etc/pki/entitlement/a.pem srv/audit/x",
+      /srv\/audit\/x\S* is a hard link to a file that is not put back/,
+    ],
+  ];
+  for (const [name, more, says] of cases)
+    it(`will not do: ${name}`, async () => {
+      if (more !== undefined) await archived(name, 2025, more);
+      assert.match(JSON.stringify((await seenOn(name)).archive), says);
+    });
+});
+
+describe("putting it back", () => {
+  const listing = "find . ! -type d -printf '%p %m %n %l\\n' | LC_ALL=C sort; stat -c '%n %a' etc/origin var/lib/etcd";
+
+  async function emptyMachine(name: string) {
+    await archived(name, 2025);
+    const [root, due] = [mkdtempSync(join(top, "root-")), await archiveFor(name)];
+    shell(
+      `mkdir -p etc/sysconfig srv usr var; echo ${machine} >etc/machine-id; echo packaged >etc/sysconfig/docker; chmod 644 etc/machine-id`,
+      root,
+    );
+    const host = connections.host({ name, address: "127.0.0.1" });
+    return { root, unpack: (id: string) => unpackMaster(host, due, { settings, machine: id, run: "1-a", root }) };
+  }
+
+  it("gives modes and links, the manifests disabled, and nothing of the old hardware or the SDN; twice is the same", async () => {
+    const { root, unpack } = await emptyMachine("b");
+    await unpack(machine);
+    const first = shell(listing, root);
+    assert.deepEqual(
+      first
+        .replaceAll(/ 6[46]4 1 $| $/gm, "")
+        .trim()
+        .split("\n"),
+      [
+        "./etc/machine-id",
+        "./etc/origin/master/a.key 600 2",
+        "./etc/origin/master/b.key 600 2",
+        "./etc/origin/master/ca.crt",
+        "./etc/origin/master/master-config.yaml",
+        "./etc/origin/node/certificates/client-2026.pem",
+        "./etc/origin/node/certificates/client-current.pem 777 1 client-2026.pem",
+        "./etc/origin/node/pods/disabled/apiserver.yaml",
+        "./etc/origin/node/pods/disabled/etcd.yaml",
+        "./etc/pki/ca-trust/source/anchors/a.crt",
+        "./etc/sysconfig/KUBELET_HOSTNAME_OVERRIDE",
+        "./etc/sysconfig/docker",
+        "./etc/sysconfig/docker.before-restore-1-a 600 1",
+        "./etc/systemd/system/origin-node.service",
+        "./srv/audit/policy",
+        "./usr/local/bin/master-restart 500 1",
+        "etc/origin 700",
+        "var/lib/etcd 700",
+      ],
+    );
+    await unpack(machine);
+    assert.equal(shell(listing, root), first);
+  });
+
+  it("another machine gets nothing", async () => {
+    const { root, unpack } = await emptyMachine("c");
+    await assert.rejects(unpack("f".repeat(32)), /gets no files: its machine id is 0123/);
+    assert.equal(shell("ls etc", root), "machine-id\nsysconfig\n");
+  });
+});
+
+describe("credentials", () => {
+  const place = (links: string, path: string) => {
+    const root = mkdtempSync(join(top, "root-"));
+    shell(links, root);
+    const entry: ArchiveEntry = { path, type: "file", mode: "0600", uid: 0, gid: 0, size: 0 };
+    const host = connections.host({ name: "atomic", address: "127.0.0.1" });
+    return placeOnHost(host, [{ entry, bytes: Buffer.alloc(0) }], root);
+  };
+
+  it("follow Atomic Host's link from /root", async () => {
+    const { differences } = await place("mkdir -p var/roothome/.kube; ln -s var/roothome root", "root/.kube/config");
+    assert.deepEqual(
+      differences.map(({ entry, state }) => [entry.path, state]),
+      [["var/roothome/.kube/config", "new"]],
+    );
+  });
+
+  it("do not follow a link that a user may have made", () =>
+    assert.rejects(
+      place("mkdir -p home/u etc; ln -s ../../etc home/u/.kube", "home/u/.kube/config"),
+      /through a link/,
+    ));
+});
+
+describe("packages and images", () => {
+  const lacksOn = (tools: string, listed: string) =>
+    parseMissing(
+      shell(
+        `${tools}\n${machineProbe(["r/a:1", "r/b:1"], "r/pod:1").replace("/etc/crio/", "").replaceAll("timeout 20 ", "")}`,
+      ),
+      listed,
+      ["r/a:1", "r/b:1"],
+    );
+
+  it("OpenShift's in the same version, what it calls in any; the rest is only told", () => {
+    const tools = `rpm() { printf '%s\\n' atomic-openshift-node-3.11.43-1.git.0.el7.x86_64 docker-1.13.1-209.el7.x86_64; }
+docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
+    const listed =
+      "atomic-openshift-node-3.11.784-1.git.0.el7.x86_64\r\ndocker-1.13.1-75.el7.x86_64\nflannel-0.7.1-4.el7.x86_64\nkernel-3.10.0-1.el7.x86_64\nkernel-3.10.0-2.el7.x86_64\n$(reboot)-1-1\n";
+    assert.deepEqual(lacksOn(tools, listed), {
+      packages: "yum install atomic-openshift-node-3.11.784-1.git.0.el7.x86_64 flannel",
+      tool: "docker",
+      images: ["r/b:1", "r/pod:1"],
+      otherPackages: ["kernel"],
+    });
+  });
+
+  it("cri-o is asked where it runs, and dpkg where rpm has nothing", () => {
+    const { packages, tool, images } = lacksOn(
+      `rpm() { :; }; crictl() { [ "$2" = r/b:1 ]; }; systemctl() { :; }; echo 'pause_image = "r/pause:1"' >crio.conf`,
+      "cri-o\t1.11\ndash\t0.1\n",
+    );
+    assert.deepEqual([packages, tool, images], ["apt-get install cri-o", "crictl", ["r/a:1", "r/pause:1"]]);
+  });
+
+  it("an answer that was cut off is none", () => assert.throws(() => parseMissing("", "", []), /did not list/));
+});
+
+it("a port that answers is told from one that is free", async () => {
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as { port: number };
+  assert.equal(shell(knockScript("127.0.0.1", [port])), `${port} open\n`);
+  await once(server.close(), "close");
+  assert.equal(shell(knockScript("127.0.0.1", [port])), `${port} free\n`);
+});

@@ -1,0 +1,44 @@
+/** The last step on a returning master's Node, carried out on a played cluster. */
+import assert from "node:assert/strict";
+import { it, mock } from "node:test";
+import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { restoreNode } from "../../../providers/resources/master-return/apply.ts";
+import { withPlayedClock } from "../../support/fake-clock.ts";
+import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
+
+it("waits for the HostSubnet, and puts back only the egress IPs that are still free, before the last patch", async (t) => {
+  mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
+  t.after(() => mock.timers.reset());
+  const other = "row&kind=HostSubnet&name=node-1&ip=10.0.0.201&host=10.0.0.31\n";
+  const answers = [other, `${other}row&kind=HostSubnet&name=${master(3)}&host=10.0.0.21\n`];
+  const [sent, said]: [string[], string[]] = [[], []];
+  const ask = (_script: string, { what }: CommandOptions) => {
+    const parts = what.includes("egress")
+      ? ({ egress: [`${answers.shift() ?? ""}end\n`, 0] } as const)
+      : clusterParts(4, []);
+    return Promise.resolve({ code: 0, stdout: probed(parts) });
+  };
+  const run = (script: string) => Promise.resolve(sent.push(script.replace(/.* oc /, "")));
+  const change = changeWithout(4, []);
+  const session = { host: () => ({ ask, run }), permit: () => Promise.resolve() } as unknown as Session;
+  const context: StepContext = { session, change, learnt: nothingLearnt, say: (text) => said.push(text) };
+  const failure = await withPlayedClock(() =>
+    restoreNode(context, {
+      do: "restore-node",
+      host: master(0),
+      node: master(3),
+      title: "",
+      first: [],
+      last: ["patch", "node"],
+      egress: { egressIPs: ["10.0.0.200", "10.0.0.201"], egressCIDRs: [] },
+    }),
+  );
+  assert.equal(failure, undefined);
+  assert.deepEqual(sent, [
+    `patch hostsubnet ${master(3)} --type merge -p '{"egressIPs":["10.0.0.200"]}'`,
+    "patch node",
+  ]);
+  assert.ok(said.includes("the egress IP 10.0.0.201 is not put back, because node-1 has it now"), String(said));
+});

@@ -1,0 +1,159 @@
+/** The drains of several nodes as they are carried out, on a played cluster with a played clock. */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, it, mock } from "node:test";
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { carryOutSteps } from "../../../providers/engine/lifecycle/apply-steps.ts";
+import { Session } from "../../../providers/engine/lifecycle/session.ts";
+import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
+import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { Change } from "../../../providers/engine/model/world.ts";
+import { filterKeys } from "../../../providers/formats/collections.ts";
+import { asNodes } from "../../../providers/formats/roles.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
+import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
+import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import { workerAddresses, worldWithWorkers } from "../../support/nodes-world.ts";
+import { changeWithout, clusterParts, master, probed } from "../../support/world.ts";
+
+/** Drains take 5 s, those of `blocked` their whole time. */
+class PlayedNodes {
+  readonly told: string[] = [];
+  readonly drained = new Set<string>();
+  readonly cordoned = new Set<string>();
+  blocked: readonly string[] = [];
+  /** The rows of `workloadProbe`, behind `row&namespace=`. */
+  rows: () => string[] = () =>
+    ["node-3", "node-4"].map((node) => `demo&owner=ReplicationController+web&node=${node}&is=Ready+True+`);
+
+  async answer(script: string, { what }: CommandOptions): Promise<{ code: number; stdout: string }> {
+    const ok = (stdout = ""): { code: number; stdout: string } => ({ code: 0, stdout });
+    if (what === "asking what pods want")
+      return ok(
+        probed({
+          pods: [
+            `${this.rows()
+              .map((row) => `row&namespace=${row}\n`)
+              .join("")}end\n`,
+            0,
+          ],
+        }),
+      );
+    if (what.startsWith("asking")) return ok(this.#cluster());
+    this.told.push(what.startsWith("scaling") ? script.replace(/.* oc /, "") : what);
+    const [node = ""] = /(?:node|infra)-\d/.exec(what) ?? [];
+    if (what.endsWith("unschedulable")) this.cordoned.add(node);
+    if (what.endsWith("schedulable again")) this.cordoned.delete(node);
+    if (!what.startsWith("draining")) return ok();
+    const isBlocked = this.blocked.includes(node);
+    await new Promise((resolve) => setTimeout(resolve, isBlocked ? 301_000 : 5000));
+    if (isBlocked) return { code: 1, stdout: "global timeout reached" };
+    this.drained.add(node);
+    this.told.push(`drained ${node}`);
+    return ok();
+  }
+
+  #cluster(): string {
+    const names = Object.keys(workerAddresses);
+    const pods = (name: string): string => (this.drained.has(name) ? "" : `demo|web-${name}|ReplicaSet|||Running\n`);
+    return probed({
+      ...clusterParts(4, []),
+      nodes: [names.map((name) => `${name}|${this.cordoned.has(name)}|True\n`).join(""), 0],
+      ...Object.fromEntries(names.map((name) => [`pods:${name}`, [pods(name), 0] as const])),
+    });
+  }
+
+  /** Plans for the cluster of `worldWithWorkers`, and carries that out. */
+  retire(names: readonly string[], drain: Partial<Settings["drain"]> = {}): Promise<void> {
+    const base = changeWithout(4, []);
+    const change: Change = withNodesLeaving(
+      { ...base, settings: { ...base.settings, drain: { ...base.settings.drain, ...drain } } },
+      asNodes(filterKeys(workerAddresses, (name) => names.includes(name))),
+    );
+    const nothing = (): undefined => undefined;
+    const run = async (script: string, options: CommandOptions) => ({
+      stderr: "",
+      ...(await this.answer(script, options)),
+    });
+    const session = {
+      permit: () => Promise.resolve(),
+      interruption: { require: nothing },
+      step: (work: () => Promise<unknown>) => work(),
+      record: { require: nothing, step: (_place: unknown, _step: unknown, work: () => Promise<unknown>) => work() },
+      host: (name: string) => ({ name, ask: run, run }),
+      driver: sshDriver,
+    } as unknown as Session;
+    const steps = planDrain(worldWithWorkers(), withLeavingNodes(change));
+    return carryOutSteps(
+      { session, change, learnt: nothingLearnt, say: nothing },
+      { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },
+      { begun: new Map(), done: new Set(), records: [], left: new Map() },
+    );
+  }
+}
+
+let played: PlayedNodes;
+beforeEach(() => {
+  mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
+  played = new PlayedNodes();
+});
+afterEach(() => mock.timers.reset());
+
+const drainsTold = (): string[] => played.told.filter((what) => what.startsWith("drain"));
+
+describe("the drains of several nodes", () => {
+  it("run beside each other within a wave, and the next wave waits", async () => {
+    assert.equal(await withPlayedClock(() => played.retire(["node-1", "node-2", "node-3"], { atOnce: 3 })), undefined);
+    assert.deepEqual(drainsTold().slice(0, 2), ["draining node-1", "draining node-3"]);
+    assert.deepEqual(drainsTold().slice(4), ["draining node-2", "drained node-2"]);
+  });
+
+  it("go on behind one that is blocked, and then say how far they came", async () => {
+    played.blocked = ["node-1"];
+    const message = await failureInNoTime(() => played.retire(["infra-1", "node-1", "node-3"]));
+    assert.deepEqual([...played.drained], ["infra-1", "node-3"]);
+    assert.match(
+      message,
+      /^2 of 3 nodes drained: infra-1, node-3; not drained: node-1\.\ndraining node-1 is blocked after 30\d s/,
+    );
+    assert.ok(played.cordoned.has("node-1") && !played.told.some((what) => what.startsWith("scale")));
+  });
+
+  it("make a blocked node schedulable again with put-back, once no other is drained any more", async () => {
+    played.blocked = ["node-1"];
+    assert.match(
+      await failureInNoTime(() => played.retire(["node-1", "node-3"], { blocked: "put-back" })),
+      /node-1 is schedulable again/,
+    );
+    assert.deepEqual(played.told.slice(-2), ["drained node-3", "making node-1 schedulable again"]);
+  });
+
+  it("leave an application its last pod while the one that moved is not ready", async () => {
+    played.rows = () => ["demo&owner=ReplicationController+web&is=Ready+True+", "demo&owner=ReplicationController+web"];
+    const message = await failureInNoTime(() => played.retire(["node-1", "node-2"]));
+    assert.match(message, /not drained: node-2\.\n.*\n.*demo\/web has 1 of 2 ready/);
+    assert.deepEqual(drainsTold(), ["draining node-1", "drained node-1"]);
+  });
+});
+
+describe("a router without a host", () => {
+  const router = "default&owner=ReplicationController+router-1&config=router&label=router+router";
+
+  it("is scaled away once the scheduler has given it up", async () => {
+    let asked = 0;
+    played.rows = () => {
+      const second = (asked += 1) < 3 ? router : `${router}&is=PodScheduled+False+Unschedulable`;
+      return [`${router}&node=infra-0`, ...(played.told.at(-1)?.startsWith("scale") ? [] : [second])];
+    };
+    assert.equal(await withPlayedClock(() => played.retire(["infra-1"])), undefined);
+    assert.equal(played.told.at(-1), "scale deploymentconfig/router -n default '--current-replicas=2' '--replicas=1'");
+    assert.equal(asked, 4);
+  });
+
+  it("stays if it has found one after all", async () => {
+    played.rows = () => [`${router}&node=infra-0`, `${router}&node=${master(0)}`];
+    assert.equal(await withPlayedClock(() => played.retire(["infra-1"])), undefined);
+    assert.equal(played.told.at(-1), "drained infra-1");
+  });
+});

@@ -1,0 +1,532 @@
+/**
+ * A drain as it is carried out, on hosts that are played: the cluster is a list of pods, and oc does with them what
+ * kubectl 1.24 does. The clock is played too. The lab's tests have the real cluster; the script itself is run in
+ * tests/cluster/api/drain-script.test.ts.
+ */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { afterEach, beforeEach, describe, it, mock } from "node:test";
+import { clusterFacts } from "../../../providers/cluster/api/facts.ts";
+import { balancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
+import { masterFacts } from "../../../providers/cluster/master/facts.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
+import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { RemoteError } from "../../../providers/remote/host/errors.ts";
+import type { CommandOptions } from "../../../providers/remote/host/host.ts";
+import { planBalancer, rememberedLines } from "../../../providers/resources/load-balancer-pool/plan.ts";
+import { cordonNode } from "../../../providers/resources/node-drain/apply-cordon.ts";
+import { deleteFinishedPods, drainNode } from "../../../providers/resources/node-drain/apply.ts";
+import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
+import { deleteNode } from "../../../providers/resources/node-removal/apply.ts";
+import { planNodeRemoval } from "../../../providers/resources/node-removal/plan.ts";
+import { failureInNoTime, withPlayedClock } from "../../support/fake-clock.ts";
+import {
+  balancerParts,
+  clusterParts,
+  haproxyText,
+  healthyWorld,
+  master,
+  masterParts,
+  mastersOf,
+  probed,
+  removalPlanOf,
+  unreachable,
+  withMaster,
+} from "../../support/world.ts";
+
+const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
+const node = master(3);
+const { change } = removalPlanOf(4, [3]);
+const pods = { web1: "demo|web-1|ReplicaSet|||Running\n", sdn: "openshift-sdn|sdn-x7k2p|DaemonSet|||Running\n" };
+const timedOut = `evicting pod demo/web-1
+error when evicting pods/"web-1" -n "demo" (will retry after 5s): Cannot evict pod as it would violate the pod's disruption budget.
+There are pending pods in node "${node}" when an error occurred: error when evicting pods/"web-1" -n "demo": global timeout reached: 300s
+pod/web-1
+`;
+
+/** The cluster and its load balancers, and every word that is told to them. */
+class Played {
+  left = pods.web1 + pods.sdn;
+  cordoned = false;
+  allowed = 0;
+  /** `namespace|name` of further budgets. */
+  budgets = ["demo|web"];
+  readonly files = new Map([lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]));
+  readonly told: string[] = [];
+  readonly said: string[] = [];
+  apiReady = true;
+  /** The controllers of the leaving master: whether they run, and whether they do once their manifest is back. */
+  controllers = { run: false, start: true };
+  /** What `oc adm drain` does, given what ends its input. */
+  drains: (ended: Promise<void>) => Promise<{ code: number; stdout: string }> = () => this.blocked();
+  /** pulumi is gone; the lock is lost. */
+  dead = false;
+  /** What is left after a deletion of finished pods. */
+  deletes: (script: string) => string = () => this.left;
+  /** What a load balancer does with a reload. */
+  reload: (lb: string) => { code: number; stdout: string } = () => ({ code: 0, stdout: "" });
+
+  /** Seconds pass, and nothing else. */
+  async blocked(seconds = 303): Promise<{ code: number; stdout: string }> {
+    await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
+    return { code: 1, stdout: timedOut };
+  }
+
+  get world(): World {
+    const seen = healthyWorld(4);
+    return {
+      ...seen,
+      hosts: Object.fromEntries(Object.keys(mastersOf(4)).map((name, n) => [name, masterFacts(this.#master(n))])),
+      balancers: Object.fromEntries(
+        [lb0, lb1].map((lb) => [lb, balancerFacts(this.#balancer(lb), "/etc/haproxy/haproxy.cfg")]),
+      ),
+      cluster: clusterFacts(this.#cluster()),
+      knownLines: this.knownLines,
+    };
+  }
+  knownLines = Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(healthyWorld(4), change, lb, {})]));
+
+  #master(n: number): string {
+    return probed({ ...masterParts(n, 4), ...(n === 3 && !this.apiReady ? { ready: "healthz/ready\n\n000\n" } : {}) });
+  }
+  #balancer(lb: string): string {
+    const text = this.files.get(lb) ?? "";
+    return probed({ ...balancerParts(lb, text.includes("master3 ") ? 4 : 3), "config:1": text });
+  }
+  #cluster(): string {
+    const nodes = Object.keys(mastersOf(4)).map(
+      (name) => `${name}|${name === node && this.cordoned ? "true" : ""}|True\n`,
+    );
+    return probed({ ...clusterParts(4, []), nodes: [nodes.join(""), 0], [`pods:${node}`]: [this.left, 0] });
+  }
+  #budgetsNow(): string {
+    const rows = this.budgets.map(
+      (name) => `budget|${name}|policy/v1|${this.allowed}|2|2|2|2|<no value>|selector|app=web,|\n`,
+    );
+    const labels = this.left.includes("web-1") ? "pod|demo|web-1||app=web,\n" : "";
+    return probed({ budgets: [`${rows.join("")}end\n`, 0], [`pods:${node}`]: [`${labels}end\n`, 0] });
+  }
+
+  async run(
+    name: string,
+    script: string,
+    options: CommandOptions,
+  ): Promise<{ code: number; stdout: string; bytes?: Buffer }> {
+    const { what } = options;
+    if (what === "asking the cluster") return { code: 0, stdout: this.#cluster() };
+    if (what === "asking for the disruption budgets") return { code: 0, stdout: this.#budgetsNow() };
+    if (what.startsWith("looking at")) return { code: 0, stdout: this.#balancer(name) };
+    if (what.startsWith("looking for")) return { code: 0, stdout: "/etc/haproxy/haproxy.cfg" };
+    if (what.startsWith("reading")) return { code: 0, stdout: "", bytes: this.#read(name) };
+    if (what === "asking for port 8444") return { code: 0, stdout: this.controllers.run ? "LISTEN\n" : "" };
+    this.told.push(`${name}: ${what}`);
+    if (what === "moving controller.yaml back") this.controllers.run = this.controllers.start;
+    if (what.startsWith("draining")) {
+      assert.ok(typeof options.stdin === "function", "its input must stay open");
+      const alive = options.stdin();
+      const ended = new Promise<void>((resolve) => alive.resume().once("end", resolve));
+      return this.drains(ended);
+    }
+    if (/^making .* unschedulable$/.test(what)) this.cordoned = true;
+    if (/^making .* schedulable again$/.test(what)) this.cordoned = false;
+    if (what.startsWith("deleting")) this.left = this.deletes(script);
+    if (what.startsWith("loading")) return this.reload(name);
+    if (what.startsWith("replacing")) return this.#replace(name, script, options);
+    return { code: 0, stdout: "" };
+  }
+  #read(name: string): Buffer {
+    const text = this.files.get(name) ?? "";
+    const hash = createHash("sha256").update(text).digest("hex");
+    return Buffer.from(`/etc/haproxy/haproxy.cfg\0${hash}\0${text}`);
+  }
+  #replace(name: string, script: string, { stdin }: CommandOptions): { code: number; stdout: string } {
+    const now = createHash("sha256")
+      .update(this.files.get(name) ?? "")
+      .digest("hex");
+    assert.ok(script.includes(now), `${name}: what is replaced is not what is there`);
+    this.files.set(name, String(stdin));
+    return { code: 0, stdout: "" };
+  }
+
+  context(of: Change = change): StepContext {
+    const session = {
+      run: "run",
+      forget: () => undefined,
+      permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
+      look: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
+      host: (name: string, address: string) => {
+        const run = async (script: string, options: CommandOptions) => ({
+          stderr: "",
+          took: 1,
+          ...(await this.run(name, script, options)),
+        });
+        return { name, address, ask: run, run };
+      },
+    };
+    return {
+      session: session as unknown as StepContext["session"],
+      change: of,
+      learnt: nothingLearnt,
+      say: (text) => this.said.push(text),
+    };
+  }
+}
+
+type AppliedDrain = Step<"drain">;
+const withBlockedDrain = (blocked: "leave" | "put-back"): Change => ({
+  ...change,
+  settings: { ...change.settings, drain: { atOnce: 1, timeout: 300, blocked } },
+});
+/** As NodeDrain does it: everything that is planned, in its order. */
+async function carriedOut(played: Played, of: Change): Promise<void> {
+  for (const step of planDrain(played.world, of)) {
+    if (step.do === "cordon") await cordonNode(played.context(of), step);
+    if (step.do === "delete-finished") await deleteFinishedPods(played.context(of), step);
+    if (step.do === "drain") await drainNode(played.context(of), step);
+  }
+}
+const planned = (played: Played, of: Change): AppliedDrain => {
+  const step = planDrain(played.world, of).find((step) => step.do === "drain");
+  return step ?? assert.fail("no drain is planned");
+};
+
+let playedCluster: Played;
+beforeEach(() => {
+  mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
+  playedCluster = new Played();
+});
+afterEach(() => mock.timers.reset());
+
+describe("a drain that comes to its end", () => {
+  it("is proved: nothing that can be evicted is left, daemons' pods stay", async () => {
+    playedCluster.drains = () => {
+      playedCluster.left = pods.sdn;
+      return Promise.resolve({ code: 0, stdout: "pod/web-1 evicted\n" });
+    };
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    assert.deepEqual(playedCluster.told, [
+      `${master(0)}: making ${node} unschedulable`,
+      `${master(0)}: draining ${node}`,
+    ]);
+    assert.deepEqual(planDrain(playedCluster.world, change), []);
+  });
+  it("waits for pods that take their time to end after oc has ended", async () => {
+    playedCluster.drains = () => {
+      setTimeout(() => (playedCluster.left = pods.sdn), 20_000);
+      return Promise.resolve({ code: 0, stdout: "" });
+    };
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    assert.match(
+      playedCluster.said.join("\n"),
+      /nothing left to move on master-3\.example\.com: 1\d s so far, at most 60; seen: demo\/web-1/,
+    );
+  });
+  it("says every 15 s what is still there and why, and goes on when the budget lets it", async () => {
+    playedCluster.drains = async () => {
+      await new Promise((resolve) => setTimeout(resolve, 40_000));
+      playedCluster.left = pods.sdn;
+      return { code: 0, stdout: "" };
+    };
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    assert.equal(playedCluster.said.length, 2);
+    assert.match(
+      playedCluster.said[0] ?? "",
+      /^draining master-3\.example\.com: 1[5-7] s so far, at most 300; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\)$/,
+    );
+  });
+});
+
+describe("pods that have ended", () => {
+  const ended = ["demo|job-1|Job||{}|Succeeded|u1|job\n", "shop|old|ReplicaSet||{}|Failed|u2|old\n"].join("");
+  beforeEach(() => {
+    playedCluster.drains = () => {
+      playedCluster.left = playedCluster.left.replace(pods.web1, "");
+      return Promise.resolve({ code: 0, stdout: "" });
+    };
+  });
+
+  it("go before the drain, namespace by namespace, and that is proved", async () => {
+    playedCluster.left += ended;
+    playedCluster.deletes = (script) =>
+      playedCluster.left
+        .split("\n")
+        .filter((row) => !/\|u\d\|/.test(row) || !script.includes(`${row.split("|")[1]}/${row.split("|")[6]}`))
+        .join("\n");
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    const deletion = `${master(0)}: deleting finished pods of ${node}`;
+    assert.deepEqual(playedCluster.told.slice(1), [deletion, deletion, `${master(0)}: draining ${node}`]);
+    assert.doesNotMatch(playedCluster.left, /u\d/);
+  });
+  it("one that does not go is named, and the drain decides", async () => {
+    playedCluster.left += ended;
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+    assert.match(
+      playedCluster.said.join("\n"),
+      /^the finished pods of master-3\.example\.com are gone: not so after 6\d s; last seen: demo\/job-1, shop\/old; the drain is tried all the same$/m,
+    );
+    assert.equal(playedCluster.told.at(-1), `${master(0)}: draining ${node}`);
+  });
+  it("pulumi is gone: nothing is drained", async () => {
+    playedCluster.left += ended;
+    playedCluster.deletes = () => {
+      playedCluster.dead = true;
+      return playedCluster.left;
+    };
+    assert.equal(await failureInNoTime(() => carriedOut(playedCluster, change)), "pulumi is gone");
+  });
+  it("one that was replaced meanwhile is the drain's", async () => {
+    playedCluster.left += ended;
+    playedCluster.deletes = () => `${pods.sdn}demo|job-1|Job|||Succeeded|u9|job\n`;
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, change)), undefined);
+  });
+});
+
+describe("a blocked drain, where everything is left", () => {
+  it("names pod, budget and numbers, where the master stands, how to go on and how to go back; it writes nothing more", async () => {
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(
+      message,
+      /^draining master-3\.example\.com is blocked after 30\d s; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\); etcd was not touched, and nothing that comes later was done\.$/m,
+    );
+    assert.match(
+      message,
+      /^master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable, as openshift-masters:drain\.blocked \(leave\) says; its controllers stay off\.$/m,
+    );
+    assert.match(
+      message,
+      /^To go on: remove what blocks and run `pulumi up` again\. To keep master-3\.example\.com: oc adm uncordon master-3\.example\.com; then put its server lines back on lb-0\.example\.com, lb-1\.example\.com .*; then put its line back into openshift-masters:masters/m,
+    );
+    assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
+    assert.deepEqual(playedCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
+  });
+  it("half drained: only what is left is named", async () => {
+    playedCluster.left = `${pods.web1}demo|web-2|ReplicaSet|||Running\n`;
+    playedCluster.drains = () => {
+      playedCluster.left = pods.web1;
+      return playedCluster.blocked();
+    };
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(message, /still there: demo\/web-1 \(/);
+    assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
+  });
+  it("that fails at once is not called blocked after 300 s; what oc says is escaped and bounded", async () => {
+    playedCluster.budgets = ["demo|web", "demo|all"];
+    playedCluster.drains = () =>
+      Promise.resolve({ code: 1, stdout: `${"x\n".repeat(5000)}error: \x1b[2J${"y".repeat(5000)}\n` });
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(
+      message,
+      /^draining master-3\.example\.com failed after \d s; still there: demo\/web-1 \(the budgets demo\/web and demo\/all select it, which the eviction API refuses for ever\)/,
+    );
+    assert.match(message, /\\x1b\[2J/);
+    assert.ok(message.length < 4000, `${message.length}`);
+  });
+  it("a pod that is back there, or never goes, is no success", async () => {
+    playedCluster.drains = () => Promise.resolve({ code: 0, stdout: "" });
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(message, /^draining .* failed after 6\d s; still there: demo\/web-1/);
+    assert.match(message, /nothing left to move on master-3\.example\.com: not so after 6\d s/);
+  });
+  it("a lost connection: what is known is asked anew and told", async () => {
+    playedCluster.drains = () =>
+      Promise.reject(
+        new RemoteError({
+          host: master(0),
+          what: `draining ${node}`,
+          outcome: "unknown",
+          seen: "the connection was lost (ECONNRESET)",
+        }),
+      );
+    const message = await failureInNoTime(() => carriedOut(playedCluster, change));
+    assert.match(message, /still there: demo\/web-1/);
+    assert.match(message, /the connection was lost \(ECONNRESET\); how much of it was done is unknown/);
+  });
+  it("a lost answer: nothing is left over there, so it was done, and nobody is told to drain again", async () => {
+    playedCluster.drains = () => {
+      playedCluster.left = pods.sdn;
+      return Promise.reject(
+        new RemoteError({
+          host: master(0),
+          what: `draining ${node}`,
+          outcome: "unknown",
+          seen: "the connection was lost",
+        }),
+      );
+    };
+    assert.equal(await withPlayedClock(() => carriedOut(playedCluster, withBlockedDrain("put-back"))), undefined);
+    assert.deepEqual(playedCluster.told, [
+      `${master(0)}: making ${node} unschedulable`,
+      `${master(0)}: draining ${node}`,
+    ]);
+    assert.match(playedCluster.said.join("\n"), /the answer to the drain was lost .*; asking what is left on master-3/);
+  });
+  it("pulumi is gone: the drain is ended by the end of its input, and nothing else is done", async () => {
+    let endedAfter = 0;
+    const began = Date.now();
+    playedCluster.drains = async (ended) => {
+      setTimeout(() => (playedCluster.dead = true), 5000);
+      await ended;
+      endedAfter = Date.now() - began;
+      return { code: 143, stdout: "" };
+    };
+    const step = planned(playedCluster, withBlockedDrain("put-back"));
+    assert.equal(
+      await failureInNoTime(() => drainNode(playedCluster.context(withBlockedDrain("put-back")), step)),
+      "pulumi is gone",
+    );
+    assert.ok(endedAfter > 4000 && endedAfter < 10_000, `${endedAfter}`);
+    assert.deepEqual(playedCluster.told, [`${master(0)}: draining ${node}`]);
+  });
+});
+
+describe("a blocked drain, where what was taken is put back", () => {
+  const of = withBlockedDrain("put-back");
+
+  it("schedulable again, and the very lines back in every pool, proved; then the next run takes them out again", async () => {
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.deepEqual(
+      [...playedCluster.files],
+      [lb0, lb1].map((lb) => [lb, haproxyText(4, lb === lb1)]),
+    );
+    assert.equal(playedCluster.cordoned, false);
+    assert.match(message, /^draining .* is blocked after 30\d s; still there: demo\/web-1 .*etcd was not touched/);
+    assert.match(message, /^master-3\.example\.com is schedulable again\.$/m);
+    for (const lb of [lb0, lb1])
+      assert.match(message, new RegExp(`^${lb}: ${node} is back in its pools, proved UP\\.$`, "m"));
+    assert.deepEqual(
+      playedCluster.told.filter((message) => /(?:loading|schedulable again)/.test(message)),
+      [
+        `${master(0)}: making ${node} schedulable again`,
+        ...[lb0, lb1].map((lb) => `${lb}: loading and proving haproxy`),
+      ],
+    );
+    const next = [
+      ...[lb0, lb1].flatMap((lb) => planBalancer(lb, playedCluster.knownLines[lb])(playedCluster.world, of)),
+      ...planDrain(playedCluster.world, of),
+    ];
+    assert.deepEqual(
+      next.map((step) => step.do),
+      ["balance", "balance", "cordon", "drain"],
+    );
+  });
+  it("everything that is written was named by the plan", async () => {
+    const named = (planned(playedCluster, of).commands ?? []).join("\n");
+    await failureInNoTime(() => carriedOut(playedCluster, of));
+    for (const lb of [lb0, lb1])
+      assert.match(
+        named,
+        new RegExp(`${lb}: put master3 \\(backend atomic-openshift-api\\) .*systemctl reload haproxy`),
+      );
+    assert.match(named, /oc adm uncordon/);
+    assert.match(named, /master-3\.example\.com: controller\.yaml back from disabled\//);
+  });
+  it("its controllers are switched on, and that is said", async () => {
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.equal(playedCluster.told.at(-1), `${node}: moving controller.yaml back`);
+    assert.match(message, /^master-3\.example\.com runs its controllers again\.$/m);
+    assert.doesNotMatch(message, /by hand/);
+  });
+  it("controllers that do not start are not told as running", async () => {
+    playedCluster.controllers.start = false;
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.match(
+      message,
+      /^master-3\.example\.com does NOT run its controllers again: .*port 8444 open: .*nothing listens/m,
+    );
+    assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back/);
+  });
+  it("a Node that was unschedulable before this run stays so, and that is said", async () => {
+    playedCluster.cordoned = true;
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.equal(playedCluster.cordoned, true);
+    assert.match(message, /^master-3\.example\.com stays unschedulable, as it was before this run/m);
+  });
+  it("one load balancer that cannot: the other is put back all the same, and which is which is said", async () => {
+    playedCluster.reload = (lb) =>
+      lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.match(message, /^lb-0\.example\.com: NOT put back: /m);
+    assert.match(message, /atomic-openshift-api\/master3 is DOWN/);
+    assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
+    assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back, then put the line back/);
+    assert.match(message, /^lb-1\.example\.com: master-3\.example\.com is back in its pools, proved UP\.$/m);
+  });
+  it("where nothing is remembered nothing is written, and that is said", async () => {
+    playedCluster.knownLines = { ...playedCluster.knownLines, [lb0]: {} };
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.equal(playedCluster.files.get(lb0), haproxyText(3, false));
+    assert.match(
+      message,
+      /^lb-0\.example\.com: master-3\.example\.com is NOT put back: where its lines stood is not remembered\. It stays out of its pools; put its lines back by hand\.$/m,
+    );
+  });
+  it("a master whose API does not answer is not put back", async () => {
+    playedCluster.apiReady = false;
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.deepEqual(
+      [...playedCluster.files],
+      [lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]),
+    );
+    assert.match(message, /is NOT put back: its API is not ready \(\/healthz\/ready: HTTP no answer\)/);
+  });
+  it("pulumi dies while it puts back: nothing more is written, and none of it is told as done", async () => {
+    playedCluster.reload = () => {
+      playedCluster.dead = true;
+      return { code: 0, stdout: "" };
+    };
+    const message = await failureInNoTime(() => carriedOut(playedCluster, of));
+    assert.equal(playedCluster.files.get(lb1), haproxyText(3, true));
+    assert.match(message, /^lb-1\.example\.com: NOT put back: pulumi is gone/m);
+    assert.equal(playedCluster.controllers.run, false);
+    assert.match(
+      message,
+      /does NOT run its controllers again: pulumi is gone\. There, move controller\.yaml from \S+\/disabled back to \S+\/pods\.$/m,
+    );
+  });
+});
+
+describe("a Node is deleted only after its member is gone", () => {
+  const step =
+    planNodeRemoval(healthyWorld(4, [node]), change).find((step) => step.do === "delete-node") ?? assert.fail();
+  const context = (state: World): StepContext => {
+    const { session, ...rest } = playedCluster.context();
+    return { ...rest, session: Object.assign(session, { look: () => Promise.resolve({ world: state, change }) }) };
+  };
+  it("refused while etcd has it", async () => {
+    assert.match(
+      await failureInNoTime(() => deleteNode(context(playedCluster.world), step)),
+      /^the Node master-3\.example\.com is not deleted: master-0\.example\.com says that it is still the etcd member ed4f0efd277d7599; run/,
+    );
+    assert.deepEqual(playedCluster.told, []);
+  });
+  it("and while nobody can say whether", async () => {
+    const silent = [0, 1, 2].reduce(
+      (state, n) => withMaster(state, master(n), { etcd: undefined, etcdSeen: "no answer" }),
+      playedCluster.world,
+    );
+    assert.match(await failureInNoTime(() => deleteNode(context(silent), step)), /no master that stays could say/);
+    assert.deepEqual(playedCluster.told, []);
+  });
+
+  describe("and then", () => {
+    const withoutMember = healthyWorld(3);
+    it("asked for at once, where its node service is proved off", async () => {
+      assert.equal(step.unstopped, undefined);
+      // nobody plays the clock: a wait would never end
+      await assert.rejects(deleteNode(context(withoutMember), step), /registered itself again/);
+    });
+    it("given the time to register again, where its host is given up as gone", async () => {
+      const gone = removalPlanOf(4, [3], [`host-gone:${node}`]);
+      const [unstopped] = planNodeRemoval(unreachable(gone.world, node), gone.change);
+      assert.ok(unstopped?.do === "delete-node" && unstopped.unstopped);
+      const began = Date.now();
+      assert.match(
+        await failureInNoTime(() => deleteNode(context(withoutMember), unstopped)),
+        /registered itself again/,
+      );
+      assert.ok(Date.now() - began >= 2000);
+    });
+  });
+});

@@ -1,0 +1,25 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import type { Readable } from "node:stream";
+import { PlayedHost, real } from "../../support/fake-host.ts";
+
+/** Runs a script as the transport does, with a standard input that stays open until somebody ends it. */
+export function beginDrainScript(
+  host: PlayedHost,
+  script: string,
+  shell: string,
+  stdin: "pipe" | Readable = "pipe",
+): { child: ChildProcess; ended: Promise<{ code: number | null; stdout: string }> } {
+  const child = spawn(real(shell) ?? shell, ["-c", script], {
+    argv0: "sh",
+    env: { PATH: host.at("bin"), LC_ALL: "C", HERE: host.folder },
+    stdio: [stdin, "pipe", "pipe"],
+    timeout: 30_000,
+  });
+  let stdout = "";
+  child.stdout?.setEncoding("utf8").on("data", (text: string) => (stdout += text));
+  const ended = new Promise<{ code: number | null; stdout: string }>((resolve) =>
+    // `close` comes when nobody holds the output any more: that is when sshd says that it is over
+    child.once("close", (code) => resolve({ code, stdout })),
+  );
+  return { child, ended };
+}

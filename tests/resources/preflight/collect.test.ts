@@ -1,0 +1,247 @@
+/**
+ * What earlier runs kept beside a load balancer's file, read by a real shell; and a session that meets a master which
+ * nobody declares.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
+import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
+import { isReachable } from "../../../providers/cluster/host/facts.ts";
+import { keptFacts, keptProbe } from "../../../providers/cluster/host/kept-copies.ts";
+import { Session } from "../../../providers/engine/lifecycle/session.ts";
+import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { asMasters } from "../../../providers/formats/roles.ts";
+import { checkSettings } from "../../../providers/formats/settings.ts";
+import type { RemoteHost } from "../../../providers/remote/host/host.ts";
+import { removalPlansFor } from "../../../providers/resources/chain.ts";
+import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
+import { preflight } from "../../../providers/resources/preflight/resource.ts";
+import { decisionToRetire, retirementsIn } from "../../engine/ledger/ledgers.ts";
+import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
+import { manualEnd } from "../../support/preflight.ts";
+import {
+  type Given,
+  balancerParts,
+  budgetParts,
+  clusterParts,
+  haproxyText,
+  inventoryText,
+  master,
+  masterAddress,
+  masterParts,
+  mastersOf,
+  membersText,
+  nodeParts,
+  probed,
+  probedAt,
+  settingsWith,
+} from "../../support/world.ts";
+
+const stackFolder = mkdtempSync(join(tmpdir(), "undeclared-"));
+after(() => rmSync(stackFolder, { recursive: true }));
+
+describe("what is kept beside a file", () => {
+  const asked = (...paths: string[]) =>
+    keptFacts(execFileSync("sh", ["-c", keptProbe(paths)], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] }));
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(stackFolder, name), text);
+    return join(stackFolder, name);
+  };
+
+  it("the newest copy by the time of its last change, links left out; of files without one nothing", () => {
+    const path = file("haproxy.cfg", "now\n");
+    file("haproxy.cfg.before-100000-aaaaaa", "first\n");
+    execFileSync("sleep", ["1.1"]);
+    const newest = file("haproxy.cfg.before-090000-bbbbbb", "second\n");
+    // whoever sets the time of a file's content changes the file
+    utimesSync(newest, 1, 1);
+    symlinkSync("/etc/passwd", join(stackFolder, "haproxy.cfg.before-999999-cccccc"));
+    const other = file("other.cfg", "x\n");
+    const found = asked(other, path, join(stackFolder, "absent.cfg"));
+    assert.deepEqual(
+      found.map(({ path: kept, text }) => [kept, text]),
+      [[newest, "second\n"]],
+    );
+    assert.ok(Math.abs((found[0]?.at ?? 0) - Date.now() / 1000) < 60);
+  });
+  it("beside the file itself, where the path is a link, with whatever is in its name", () => {
+    const path = file('it\'s $(odd) "one".cfg', "now\n");
+    const kept = file('it\'s $(odd) "one".cfg.before-100000-aaaaaa', "then\n");
+    symlinkSync(path, join(stackFolder, "link.cfg"));
+    assert.deepEqual(
+      asked(join(stackFolder, "link.cfg")).map(({ path, text }) => [path, text]),
+      [[kept, "then\n"]],
+    );
+  });
+});
+
+const m3 = master(3);
+const three = mastersOf(3);
+const inventoryPath = join(stackFolder, "hosts");
+
+const notReady = (nodes: Given | undefined): Given => [
+  String(Array.isArray(nodes) ? nodes[0] : "").replace(`${m3}||True`, `${m3}||Unknown`),
+  0,
+];
+
+/** A session on a cluster of four, of which three are declared. */
+class FakeCluster {
+  readonly session: Session;
+  asked: [name: string, address: string][] = [];
+  /** Whether the fourth has been taken out of the pools, its API is off, and its member is gone. */
+  begun = false;
+  /** Nothing else was done to it. */
+  outOfPools = false;
+  silent = "";
+  /** Of the load balancers: the lines of the run that kept a copy of their files. */
+  journal = "";
+
+  constructor() {
+    const settings = checkSettings({ ...settingsWith(three), nodes: {}, inventory: { path: inventoryPath } });
+    this.session = new Session(settings, sshDriver);
+    this.session.host = (name, address) =>
+      ({ name, address, ask: (script: string) => this.#answer(name, address, script) }) as unknown as RemoteHost;
+  }
+  #answer(name: string, address: string, script: string) {
+    this.asked.push([name, address]);
+    if (name === this.silent) return Promise.reject(new Error(`${name} is silent`));
+    if (script.includes("journalctl")) return Promise.resolve({ code: 0, stdout: this.journal, stderr: "", took: 1 });
+    return Promise.resolve({ code: 0, stdout: probed(this.#parts(name, script)), stderr: "", took: 1 });
+  }
+  #parts(name: string, script: string): Record<string, Given> {
+    const text = (count: number) => haproxyText(count, name.startsWith("lb-1"));
+    if (script.includes("newest"))
+      return { "at:0": `${probedAt} /etc/haproxy/haproxy.cfg.before-211501-ab12cd`, "kept:0": text(4) };
+    if (name.startsWith("lb")) return balancerParts(name, this.begun || this.outOfPools ? 3 : 4);
+    if (name.startsWith("node")) return nodeParts(name, 4);
+    const parts: Record<string, Given> = {
+      ...masterParts(Object.keys(mastersOf(4)).indexOf(name), 4),
+      ...clusterParts(4, [m3]),
+      ...(this.silent === m3 && { nodes: notReady(clusterParts(4, [m3])["nodes"]) }),
+      volumes: ["", 0],
+      // as this machine's clock has it
+      time: `${Math.floor(Date.now() / 1000)}\n`,
+      ...(script.includes("poddisruptionbudget ") ? budgetParts([m3]) : {}),
+    };
+    if (!this.begun) return parts;
+    const off = { pods: "", disabled: "apiserver.yaml\ncontroller.yaml\netcd.yaml\n", started: "" };
+    return { ...parts, members: [membersText(3), 0], ...(name === m3 ? off : {}) };
+  }
+}
+
+type Checked = { inputs: Record<string, unknown>; failures?: { reason: string }[] };
+let printedLines: string[] = [];
+let cluster: FakeCluster;
+function staged(): void {
+  beforeEach(() => {
+    writeFileSync(inventoryPath, inventoryText(4));
+    printedLines = [];
+    mock.method(console, "log", (line: string) => printedLines.push(line));
+    cluster = new FakeCluster();
+  });
+  afterEach(() => mock.restoreAll());
+}
+const checkedBy = async (olds: object, kind: Parameters<typeof plainProvider>[0] = preflight): Promise<Checked> =>
+  (await plainProvider(kind, () => cluster.session).check?.(olds, { masters: three })) as Checked;
+
+describe("the first preview", () => {
+  staged();
+  it("visits the host at the address that the cluster has, plans its leave, and remembers it", async () => {
+    cluster.begun = true;
+    const { inputs, failures } = await checkedBy({});
+    assert.deepEqual(failures, undefined);
+    assert.ok(cluster.asked.some(([name, at]) => name === m3 && at === masterAddress(3)));
+    const leaves = { [m3]: masterAddress(3) };
+    assert.deepEqual(retirementsIn(inputs), leaves);
+    assert.deepEqual(retirementsIn(cluster.session.learnt.decision), leaves);
+    assert.ok(
+      printedLines.some((line) => line.includes(`${m3} (192.168.55.21) is not declared and is half retired`)),
+      printedLines.join("\n"),
+    );
+  });
+  it("a whole one is refused, in one sentence, and nothing is planned", async () => {
+    const { inputs, failures } = await checkedBy({});
+    assert.deepEqual(
+      failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
+      [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualEnd("The list of masters")}`],
+    );
+    assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.learnt.decision)], [undefined, {}]);
+  });
+  it("one that a run took out of a pool and no further is known by that run's lines in the load balancer's journal", async () => {
+    cluster.outOfPools = true;
+    const lineOf = (run: string, leaves: readonly string[]): string =>
+      JSON.stringify({
+        at: "2026-11-23T21:15:01Z",
+        run,
+        kind: "run",
+        state: "begin",
+        user: "root",
+        machine: "a",
+        pid: 1,
+        program: "x",
+        leaves,
+        stays: [],
+      });
+    const leavesFor = async (...lines: readonly string[]) => {
+      cluster.session.forget();
+      cluster.journal = `${lines.join("\n")}\n`;
+      await checkedBy({});
+      return Object.keys(retirementsIn(cluster.session.learnt.decision));
+    };
+    assert.deepEqual(await leavesFor(), []);
+    assert.deepEqual(await leavesFor(lineOf("211501-ab12cd", [master(5)])), []);
+    assert.deepEqual(await leavesFor(lineOf("100000-ffffff", [m3])), [], "another run's");
+    assert.deepEqual(await leavesFor("no JSON", lineOf("211501-ab12cd", [m3])), [m3]);
+  });
+  it("one that does not answer waits for its risk by name", async () => {
+    cluster.begun = true;
+    cluster.silent = m3;
+    const { failures } = await checkedBy({});
+    assert.equal(failures?.length, 1);
+    assert.match(failures[0]?.reason ?? "", /cannot be reached \(master-3\.example\.com is silent\).*`host-gone:/);
+  });
+  it("with a state that knows the cluster nobody visits a host that is not declared", async () => {
+    await checkedBy({ masters: three });
+    assert.deepEqual(
+      cluster.asked.filter(([name]) => name === m3),
+      [],
+    );
+  });
+});
+
+describe("the resources after it", () => {
+  staged();
+  const unjudged = { ...preflight, asks: [], judge: () => ({ refusals: [], passing: [], notes: [] }) };
+  it("a new one treats it as leaving, and the next run after a failure too", async () => {
+    cluster.begun = true;
+    cluster.session.learn({ decision: decisionToRetire({ [m3]: masterAddress(3) }) });
+    const { inputs } = await checkedBy({}, nodeDrain);
+    assert.deepEqual(retirementsIn(inputs), { [m3]: masterAddress(3) });
+    const facts = (
+      await cluster.session.look(
+        withLeaving(
+          withStaying(
+            { hosts: {}, settings: cluster.session.settings, removals: removalPlansFor(cluster.session.settings) },
+            asMasters(three),
+          ),
+          asMasters({ [m3]: masterAddress(3) }),
+        ),
+      )
+    ).world;
+    assert.ok(isReachable(facts.hosts[m3]));
+  });
+  it("Preflight of a state in which it was begun goes on with it, while the cluster still has it", async () => {
+    cluster.begun = true;
+    const retired = { [m3]: masterAddress(3) };
+    const { inputs } = await checkedBy({ masters: three, retired, begun: retired }, unjudged);
+    assert.deepEqual([retirementsIn(inputs), retirementsIn(cluster.session.learnt.decision)], [retired, retired]);
+  });
+  it("and of a state in which all is done, nothing", async () => {
+    cluster.begun = true;
+    await checkedBy({ masters: three, retired: { [m3]: masterAddress(3) }, begun: {} }, unjudged);
+    assert.deepEqual(retirementsIn(cluster.session.learnt.decision), {});
+  });
+});

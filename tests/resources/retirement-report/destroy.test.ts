@@ -1,0 +1,388 @@
+/**
+ * `credentials: destroy`: the real scripts on files that were made for it below a folder of their own, and who may not
+ * be touched.
+ */
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import {
+  closeSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { planBackups } from "../../../providers/backup/plan.ts";
+import { objectionToDestroying } from "../../../providers/checks/destroying-credentials.ts";
+import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
+import { hashedFiles, hashedFilesScript } from "../../../providers/cluster/credentials/facts.ts";
+import { destroyableCredentials } from "../../../providers/cluster/credentials/table.ts";
+import { ifReachable, isReachable } from "../../../providers/cluster/host/facts.ts";
+import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
+import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
+import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
+import { destroyCredentials } from "../../../providers/resources/retirement-report/apply-destroy-credentials.ts";
+import { planReport } from "../../../providers/resources/retirement-report/plan.ts";
+import { retirementReport } from "../../../providers/resources/retirement-report/resource.ts";
+import { PlayedHost, shells } from "../../support/fake-host.ts";
+import {
+  master,
+  masterAddress,
+  probed,
+  removalPlanOf,
+  unreachable,
+  withCluster,
+  withEtcd,
+  withMaster,
+  worldAfter,
+} from "../../support/world.ts";
+import { listingTools, localMounts, ownAuthority, stockKubeconfig } from "./credential-tree.ts";
+
+const name = master(3);
+const table = destroyableCredentials(name, "/backup");
+const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+
+const before = removalPlanOf(4, [3]);
+const change: Change = {
+  ...before.change,
+  settings: { ...before.change.settings, credentials: "destroy" },
+};
+/** As the chain leaves the hosts. */
+const retiredChange = declaredResources(change.settings)
+  .filter(({ kind }) => kind.always !== true)
+  .reduce((world, { kind, inputs }) => kind.plan(world, change, inputs).reduce(worldAfter, world), before.world);
+const facts = retiredChange.hosts[name];
+const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
+const known: RememberedHosts = { [name]: { machine } };
+
+/** On the host, below the folder. */
+const saved = {
+  "/etc/origin/master/admin.kubeconfig": "admin",
+  "/etc/origin/master/ca.key": "ca key",
+  "/etc/origin/master/master-config.yaml": "bindPassword: x",
+  "/etc/origin/master/named_certificates/the shop's.key": "shop",
+  "/etc/origin/node/certificates/kubelet-client-1.pem": "node",
+  "/etc/etcd/generated_certs/etcd-a/server.key": "server",
+  "/etc/etcd/generated_certs/etcd-a/ca.crt": "public",
+  "/root/.kube/config": stockKubeconfig,
+  "/etc/origin/openshift-backup-1.tgz": "keys",
+};
+const unsaved = { "/root/.docker/config.json": "made since" };
+const notOurs = {
+  "/etc/etcd/ca/ca.crt": "public",
+  "/etc/machine-id": `${machine}\n`,
+  "/root/.ssh/id_rsa": "ssh",
+  "/root/.ssh/authorized_keys": "who may log in",
+  [`/backup/${name}/x.tar.gz`]: "backup",
+  "/proc/mounts": localMounts,
+  "/etc/origin/master/ca.crt": ownAuthority,
+  "/var/lib/etcd/member/snap/db": "db",
+  "/etc/pki/shop.key": "elsewhere",
+};
+
+let host: PlayedHost;
+let lines: string[];
+const root = (): string => host.at("root");
+const at = (path: string): string => join(root(), path);
+const there = (paths: object): string[] => Object.keys(paths).filter((path) => existsSync(at(path)));
+const archive = (): string => host.at("archive", name, `${name}-20261123-101500-abc123.tar.gz`);
+
+/** An archive with its manifest, as `master-backup/apply.ts` writes it. */
+function archived(files: Readonly<Record<string, string>>, more: object = {}, file = archive()): void {
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, `archive of ${Object.keys(files).join()}`);
+  const entries = [
+    ...Object.entries(files).map(([path, text]) => ({
+      path: path.slice(1),
+      type: "file",
+      size: 1,
+      sha256: sha256(text),
+    })),
+    {
+      path: "etc/etcd/generated_certs/linked.crt",
+      type: "link",
+      size: 0,
+      target: "etc/etcd/generated_certs/etcd-a/ca.crt",
+    },
+    { path: "etc/etcd/generated_certs/linked.key", type: "link", size: 0, target: "etc/origin/master/ca.key" },
+  ];
+  const whole = sha256(readFileSync(file, "utf8"));
+  const manifest = { host: name, machineId: machine, sha256: whole, takenAt: "2026-11-23T10:15:00.000Z", entries };
+  writeFileSync(`${file}.json`, JSON.stringify({ ...manifest, ...more }));
+}
+
+const context = (world: World = retiredChange, more: object = {}): StepContext => ({
+  change,
+  say: (text) => lines.push(text),
+  learnt: { ...nothingLearnt, known },
+  session: {
+    archive: host.at("archive"),
+    forget: () => undefined,
+    look: (asked: Change) => Promise.resolve({ world, change: asked }),
+    host: (asked: string) => {
+      const run = (script: string) => {
+        // never on this machine's own files
+        assert.ok(asked === name && script.includes(`cd ${root()}/ ||`), script);
+        return host.run(script);
+      };
+      return { name: asked, ask: run, run };
+    },
+    ...more,
+  } as unknown as Session,
+});
+const destroy = (world?: World, more?: object): Promise<void> =>
+  destroyCredentials(context(world, more), { host: name }, root());
+
+beforeEach(() => {
+  lines = [];
+  host = new PlayedHost(listingTools);
+  for (const [path, text] of Object.entries({ ...saved, ...unsaved, ...notOurs })) host.file(`root${path}`, text);
+  symlinkSync("kubelet-client-1.pem", at("/etc/origin/node/certificates/kubelet-client-current.pem"));
+  symlinkSync(at("/etc/pki/shop.key"), at("/etc/origin/master/named_certificates/linked.key"));
+  linkSync(at("/etc/etcd/ca/ca.crt"), at("/etc/etcd/generated_certs/linked.crt"));
+  linkSync(at("/etc/origin/master/ca.key"), at("/etc/etcd/generated_certs/linked.key"));
+  archived(saved);
+});
+afterEach(() => {
+  host.remove();
+});
+
+describe("on the host", () => {
+  it("what an archive holds is destroyed, everything else is as it was, and a second time nothing is to be done", async () => {
+    await destroy();
+    assert.deepEqual(there(saved), []);
+    assert.deepEqual(there(unsaved), Object.keys(unsaved));
+    for (const [path, text] of Object.entries(notOurs)) assert.equal(readFileSync(at(path), "utf8"), text, path);
+    assert.deepEqual(lines, [
+      `${name}: 11 files with credentials are destroyed; the archives in ${host.at("archive", name)} hold them`,
+      `${name}: left there, since no archive holds them: /root/.docker/config.json`,
+    ]);
+    host.file("root/root/.docker/config.json", "made since");
+    await destroy();
+    assert.match(lines.at(-1) ?? "", /left there/);
+  });
+  it("killed in the middle: the next run does the rest", async () => {
+    const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
+    await host.run(destroyFilesScript(machine, files.slice(0, 3), root()));
+    assert.ok(there(saved).length > 0 && there(saved).length < Object.keys(saved).length);
+    await destroy();
+    assert.deepEqual(there(saved), []);
+  });
+  it("nothing is there: nobody need permit anything", async () => {
+    host.remove();
+    host = new PlayedHost(listingTools);
+    host.file("root/proc/mounts", localMounts);
+    await destroy(before.world);
+    assert.deepEqual(lines, [`${name}: none of the credentials that may be destroyed is there`]);
+  });
+  it("what cannot be destroyed is told, with the command", async () => {
+    host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
+    await assert.rejects(destroy(), ({ message }: Error) => {
+      assert.match(message, /^9 files with credentials are still on master-3\.example\.com \(shred: .*not permitted/);
+      assert.match(
+        message,
+        /Destroy them there as root: shred -u -- .*'\/etc\/origin\/master\/named_certificates\/the/,
+      );
+      return true;
+    });
+  });
+  for (const shell of shells)
+    it(`by ${shell}: on another machine, or with another content, nothing is touched`, async () => {
+      const files = hashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
+      assert.equal(files.length, 12);
+      const other = await host.run(destroyFilesScript("0".repeat(32), files, root()), shell);
+      assert.deepEqual([other.code, other.stderr], [3, "this is another machine\n"]);
+      const changed = files.map(({ path }) => ({ path, sha256: sha256("before") }));
+      assert.deepEqual(await host.run(destroyFilesScript(machine, changed, root()), shell), {
+        code: 0,
+        stdout: "",
+        stderr: "",
+      });
+      assert.deepEqual(there(saved), Object.keys(saved));
+    });
+  it("a file stays if the archive has its content only under another name", async () => {
+    host.file("root/etc/origin/master/copy.key", "ca key");
+    await destroy();
+    assert.equal(host.read("root/etc/origin/master/copy.key"), "ca key");
+  });
+  it("a file stays if its folder has become a network mount since it was listed", async () => {
+    const files = hashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
+    host.file("root/proc/mounts", `${localMounts}nas:/root /root nfs4 rw 0 0\n`);
+    const { stderr } = await host.run(destroyFilesScript(machine, files, root()));
+    assert.deepEqual(there(saved), ["/root/.kube/config"]);
+    assert.match(stderr, /^\/root\/\.kube\/config is not on a local file system$/m);
+  });
+  for (const shell of shells)
+    it(`by ${shell}: a user's file is overwritten, but not through a link that was made since`, async () => {
+      const path = "/home/ops/.kube/config";
+      const script = destroyFilesScript(machine, [{ path, sha256: sha256("same"), inUserHome: true }], root());
+      const victim = host.file("root/opt/config", "same");
+      const links = [
+        () => symlinkSync(dirname(victim), dirname(at(path))),
+        ...[symlinkSync, linkSync].map((link) => () => {
+          mkdirSync(dirname(at(path)));
+          link(victim, at(path));
+        }),
+      ];
+      mkdirSync(at("/home/ops"), { recursive: true });
+      for (const link of links) {
+        link();
+        await host.run(script, shell);
+        assert.equal(readFileSync(victim, "utf8"), "same");
+        rmSync(dirname(at(path)), { recursive: true });
+      }
+      const open = openSync(host.file(at(path), "same"), "r");
+      assert.equal((await host.run(script, shell)).stderr, "");
+      assert.deepEqual([existsSync(at(path)), readFileSync(open, "latin1").startsWith("same")], [false, false]);
+      closeSync(open);
+    });
+  it("a host cannot name a file that the table does not mean", () => {
+    const paths = ["/etc/passwd", "/root/.ssh/authorized_keys", "/etc/etcd/../passwd", "/etc/etcd/peer.key"];
+    const files = [
+      ...paths.map((path) => `file 0 ${path}\nsha256 ${sha256("")}`),
+      `folder 0 1 /etc/origin/logging\nheld ${sha256("")}  ./etc/shadow\nend`,
+    ].join("\n");
+    assert.deepEqual(hashedFiles(probed({ files }), table), [{ path: "/etc/etcd/peer.key", sha256: sha256("") }]);
+    assert.equal(hashedFiles(probed({ files: "" }), table), undefined);
+  });
+});
+
+describe("nothing is destroyed", () => {
+  const refused = async (why: RegExp, world?: World, more?: object): Promise<void> => {
+    await assert.rejects(destroy(world, more), ({ name: kind, message }: Error) => {
+      assert.equal(kind, "Refusal");
+      assert.match(message, why);
+      assert.match(message, /run `pulumi up` again; or set openshift-masters:credentials to keep/);
+      return true;
+    });
+    assert.deepEqual(there(saved), Object.keys(saved));
+  };
+  it("without an archive", async () => {
+    host.file(`${archive()}.json`, "{}");
+    await refused(/no archive of it in .* is whole/);
+  });
+  it("where the archive was altered, unless an older one is whole", async () => {
+    writeFileSync(archive(), "altered");
+    await refused(/no archive of it in .* is whole/);
+    const older = host.at("archive", name, `${name}-20261120-101500-abc123.tar.gz`);
+    archived({ "/etc/origin/master/ca.key": "ca key" }, { takenAt: "2026-11-20T10:15:00.000Z" }, older);
+    await destroy();
+    assert.deepEqual(
+      Object.keys(saved).filter((path) => !existsSync(at(path))),
+      ["/etc/origin/master/ca.key"],
+    );
+  });
+  it("by the archive of another machine", async () => {
+    archived(saved, { machineId: "0".repeat(32) });
+    await refused(/no archive of it/);
+  });
+  it("before the host has left", () => refused(/it is still the etcd member/, before.world));
+
+  const node = { unit: "origin-node", active: false, enabled: true, stale: false };
+  const well = before.world.hosts[master(0)];
+  const members = (isReachable(well) ? well.etcd?.members : undefined) ?? assert.fail();
+  const withOwnHaproxy = (line: string): World => {
+    const facts = ifReachable(retiredChange.balancers["lb-0.example.com"]) ?? assert.fail();
+    const config = new HaproxyConfig(facts.config.files.map((file) => ({ ...file, text: `${file.text}${line}\n` })));
+    return { ...retiredChange, balancers: { [name]: { ...facts, config } } };
+  };
+  const cases: readonly (readonly [
+    string,
+    World,
+    RegExp | undefined,
+    Partial<Parameters<typeof objectionToDestroying>[1]>?,
+  ])[] = [
+    ["it has left", retiredChange, undefined],
+    ["it cannot be reached", unreachable(retiredChange, name), /could not be asked \(.*Timed out/],
+    ["its machine was never seen", retiredChange, /machine id was never seen/, { known: {} }],
+    ["it is another machine", retiredChange, /another machine answers there/, { known: { [name]: { machine: "ab" } } }],
+    ["pulumi runs on it", retiredChange, /pulumi runs on it/, { here: machine }],
+    [
+      "its address is a declared node's",
+      retiredChange,
+      /belongs to node-9, which is declared below openshift-masters:nodes/,
+      { change: { ...change, settings: { ...change.settings, nodes: { "node-9": { address: masterAddress(3) } } } } },
+    ],
+    [
+      "a declared host is the same machine",
+      withMaster(retiredChange, master(1), ({ identity }) => ({ identity: { ...identity, machineId: machine } })),
+      /master-1\.example\.com has the same machine id/,
+    ],
+    [
+      "the cluster cannot be asked",
+      { ...retiredChange, cluster: { unreachable: "x" } },
+      /no master that stays could say/,
+    ],
+    ["it is a member of etcd", withEtcd(retiredChange, { members }), /still the etcd member ed4f0efd277d7599/],
+    [
+      "its Node is there",
+      withCluster(retiredChange, isReachable(before.world.cluster) ? { nodes: before.world.cluster.nodes } : {}),
+      /its Node is still there/,
+    ],
+    [
+      "its API serves",
+      withCluster(retiredChange, ({ endpoints }) => ({ endpoints: { ...endpoints, addresses: [masterAddress(3)] } })),
+      /among the addresses of the kubernetes service/,
+    ],
+    ["its haproxy needs none of them", withOwnHaproxy("# /etc/origin/master/ca.crt"), undefined],
+    [
+      "its haproxy uses one",
+      withOwnHaproxy("  default-server ca-file /etc/origin/master/ca.crt"),
+      /its haproxy uses files/,
+    ],
+    ["a manifest is back", withMaster(retiredChange, name, { pods: ["apiserver.yaml"] }), /apiserver\.yaml is still/],
+    ["etcd runs", withMaster(retiredChange, name, { listeners: [{ port: 2379, since: 0 }] }), /listens on port 2379/],
+    ["the node service would start", withMaster(retiredChange, name, { nodeService: node }), /origin-node is not off/],
+  ];
+  for (const [what, world, why, more] of cases)
+    it(what, () => {
+      const objection = objectionToDestroying(name, { world, change, known, here: "", ...more });
+      if (why === undefined) assert.equal(objection, undefined);
+      else assert.match(objection ?? "", why);
+    });
+});
+
+describe("the plan", () => {
+  const keeps: Change = before.change;
+  it("destroys before it reports, and shows the commands", () => {
+    const [first, second, ...more] = planReport(before.world, change);
+    assert.deepEqual([first?.do, second?.do, more], ["destroy-credentials", "report", []]);
+    const commands = first?.commands?.join("\n") ?? "";
+    assert.match(commands, /^shred -u -- \/etc\/origin\/master\/admin\.kubeconfig /);
+    assert.match(commands, /^find \/etc\/etcd\/generated_certs -xdev -type f -exec shred -u -- \{\} \+$/m);
+    assert.match(commands, /^shred -u -- ~\/\.kube\/config\* .*in every home folder$/m);
+    assert.match(commands, /^shred -u -- \/etc\/origin\/\*\* \/etc\/etcd\/\*\* +# only private keys$/m);
+    assert.doesNotMatch(commands, /\.ssh|\/backup|\/tmp|\/var\/lib\/etcd/);
+  });
+  it("with keep, or for a host that cannot be reached, it only reports", () => {
+    for (const [world, of] of [
+      [before.world, keeps],
+      [unreachable(before.world, name), change],
+    ] as const)
+      assert.deepEqual(
+        planReport(world, of).map((step) => [step.do, "destroyed" in step]),
+        [["report", false]],
+      );
+  });
+  it("the backup of the host that leaves holds what lies elsewhere, and only that one's", () => {
+    const backups = (of: Change) => planBackups(before.world, of).map((step) => step.withCredentials === true);
+    assert.deepEqual(backups(change), [true, false, false, false]);
+    assert.deepEqual(backups(keeps), [false, false, false, false]);
+  });
+  it("its line on the page says so", () => {
+    const line = (of: Change) => retirementReport.brief(planReport(before.world, of), before.world, of).on;
+    assert.equal(line(keeps), "Nodes and controllers; who still names master-3; credentials there");
+    assert.equal(line(change), "Nodes and controllers; who still names master-3; credentials there are destroyed");
+  });
+  it("the key is no input of any resource: setting it changes none by itself", () => {
+    const inputs = (settings: Change["settings"]) => declaredResources(settings).map((declared) => declared.inputs);
+    assert.deepEqual(inputs(change.settings), inputs(keeps.settings));
+  });
+});

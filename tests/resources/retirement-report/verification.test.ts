@@ -1,0 +1,222 @@
+/**
+ * What is told of the cluster at the end of a run. Answers, hosts and the clock are played; the lab's tests have the
+ * real cluster.
+ */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, it, mock } from "node:test";
+import { withFirstSeen } from "../../../providers/cluster/api/initial-state.ts";
+import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
+import { type LearntFacts, nothingLearnt } from "../../../providers/engine/model/shared-facts.ts";
+import { noteHeartbeats, proveCluster } from "../../../providers/resources/retirement-report/verification/apply.ts";
+import { planProof } from "../../../providers/resources/retirement-report/verification/plan.ts";
+import { withPlayedClock } from "../../support/fake-clock.ts";
+import {
+  type Given,
+  changeWithout,
+  healthyWorld,
+  master,
+  probed,
+  removalPlanOf,
+  startedAt,
+} from "../../support/world.ts";
+
+const { world, change } = removalPlanOf(4, [3]);
+const begun = Date.parse("2026-06-01T12:00:00Z");
+const clusterNodes = [master(0), master(1), master(2), "node-0.example.com"];
+const stopped = "Kubelet stopped posting node status.";
+const secondsSinceStart = (): number => (Date.now() - begun) / 1000;
+const time = (at: number): string => new Date(begun + at * 1000).toISOString().replace(/\.\d+Z/, "Z");
+/** Every ten seconds, as a kubelet of 3.11 is heard. */
+const beat = (): string => time(Math.floor(secondsSinceStart() / 10) * 10);
+const leaseObject = (name: string, at = secondsSinceStart()): string =>
+  `${name}|${JSON.stringify({ holderIdentity: master(0), renewTime: time(at) })}\n`;
+
+/** The cluster as it answers; a test changes one thing of it. */
+class FakeCluster {
+  node: (name: string) => string = (name) => `${name}|True|${beat()}|kubelet is posting ready status|\n`;
+  names: readonly string[] = clusterNodes;
+  pending = "";
+  scheduler: () => string = () => leaseObject("kube-scheduler");
+  parts: () => Record<string, Given> = () => ({});
+  before = withFirstSeen({ pods: {} }, world.cluster);
+  /** The last API was started 20 s ago. */
+  since = begun / 1000 - 20;
+  asked: string[] = [];
+  readonly said: string[] = [];
+
+  learnt = nothingLearnt;
+
+  get context(): StepContext {
+    const host = (name: string) => ({
+      ask: () => {
+        this.asked.push(name);
+        const stdout = probed({
+          nodes: [this.names.map((name) => this.node(name)).join(""), 0],
+          beats: ['error: the server doesn\'t have a resource type "leases"\n', 1],
+          pending: [this.pending, 0],
+          leaders: [
+            leaseObject("openshift-master-controllers") + leaseObject("kube-controller-manager") + this.scheduler(),
+            0,
+          ],
+          leases: ["error\n", 1],
+          ...this.parts(),
+        });
+        return Promise.resolve({ code: 0, stdout, stderr: "" });
+      },
+    });
+    const learn = (more: Partial<LearntFacts>): void => void (this.learnt = { ...this.learnt, ...more });
+    const session = { host, learn, learnt: this.learnt } as unknown as StepContext["session"];
+    return { session, change, learnt: { ...this.learnt, before: this.before }, say: (text) => this.said.push(text) };
+  }
+
+  async proved(): Promise<readonly string[]> {
+    const { context } = this;
+    const [step] = planProof(world, change);
+    assert.ok(step?.do === "prove-cluster");
+    let troubles: readonly string[] = ["it did not end"];
+    assert.equal(
+      await withPlayedClock(async () => ({ troubles } = await proveCluster(context, { ...step, since: this.since }))),
+      undefined,
+    );
+    return troubles;
+  }
+}
+let cluster: FakeCluster;
+beforeEach(() => {
+  mock.timers.enable({ apis: ["setTimeout", "Date"], now: begun });
+  cluster = new FakeCluster();
+});
+afterEach(() => mock.timers.reset());
+
+describe("the plan", () => {
+  it("one step when somebody leaves, with the last start of an API", () => {
+    const steps = planProof(world, change);
+    assert.equal(steps.length, 1);
+    assert.ok(steps[0]?.do === "prove-cluster" && steps[0].since === startedAt);
+    assert.match(steps[0].title, /every Node is Ready.*120 s at most; nothing is changed$/);
+  });
+  it("none when nobody does", () => assert.deepEqual(planProof(healthyWorld(4), changeWithout(4, [])), []));
+});
+
+describe("all is well", () => {
+  it("when every Node was heard again and every lease was renewed", async () => {
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() >= 10 && secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
+  });
+  it("at once where the Nodes were heard long after the last API started", async () => {
+    cluster.node = (name) => `${name}|True|${time(0)}||\n`;
+    cluster.since = begun / 1000 - 100;
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() < 10);
+  });
+  it("by the Nodes' own leases, where their conditions are written every five minutes", async () => {
+    cluster.node = (name) => `${name}|True|2020-01-01T00:00:00Z||\n`;
+    cluster.parts = () => ({ beats: [clusterNodes.map((name) => `${name}|${beat()}\n`).join(""), 0] });
+    assert.deepEqual(await cluster.proved(), []);
+  });
+  it("after a while, where a Node comes back", async () => {
+    cluster.node = (name) =>
+      name === master(1) && secondsSinceStart() < 60
+        ? `${name}|Unknown|${time(0)}|${stopped}|\n`
+        : `${name}|True|${beat()}||\n`;
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() >= 60);
+  });
+});
+
+describe("heartbeats that were noted after the last restart", () => {
+  it("spare the wait for a further one where each Node was heard since", async () => {
+    await noteHeartbeats(cluster.context);
+    mock.timers.tick(10_000);
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() < 20, `after ${secondsSinceStart()} s`);
+  });
+  it("prove nothing by themselves", async () => {
+    cluster.node = (name) => `${name}|True|${name === master(2) ? time(0) : beat()}||\n`;
+    await noteHeartbeats(cluster.context);
+    assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
+  });
+  it("are none where the cluster did not answer, and the proof waits as without them", async () => {
+    cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1] });
+    await noteHeartbeats(cluster.context);
+    cluster.parts = () => ({});
+    mock.timers.tick(10_000);
+    assert.deepEqual(await cluster.proved(), []);
+    assert.ok(secondsSinceStart() >= 20, `after ${secondsSinceStart()} s`);
+  });
+});
+
+describe("a Node", () => {
+  const down = (...names: readonly string[]) => {
+    cluster.node = (name) =>
+      names.includes(name) ? `${name}|Unknown|${time(-90)}|${stopped}|\n` : `${name}|True|${beat()}||\n`;
+  };
+  it("that is NotReady is told after two minutes", async () => {
+    down(master(1));
+    assert.deepEqual(await cluster.proved(), ["master-1.example.com is NotReady: Kubelet stopped posting node status"]);
+    assert.ok(secondsSinceStart() >= 120 && secondsSinceStart() < 130, `after ${secondsSinceStart()} s`);
+  });
+  it("that was before this run is not waited for", async () => {
+    down(master(1));
+    cluster.before = { pods: {}, nodes: { ...cluster.before.nodes, [master(1)]: false } };
+    assert.deepEqual(await cluster.proved(), [
+      "master-1.example.com was NotReady before this run, and still is: Kubelet stopped posting node status",
+    ]);
+    assert.ok(secondsSinceStart() < 30);
+  });
+  it("and 299 others share a sentence", async () => {
+    const many = Array.from({ length: 300 }, (_, n) => `node-${n}`);
+    cluster.names = [...clusterNodes, ...many];
+    down(...many);
+    assert.deepEqual(await cluster.proved(), [
+      "node-0, node-1, node-2 and 297 more are NotReady: Kubelet stopped posting node status",
+    ]);
+  });
+  it("that is called Ready and not heard any more is told", async () => {
+    cluster.node = (name) => `${name}|True|${name === master(2) ? "2020-01-01T00:00:00Z" : beat()}||\n`;
+    assert.deepEqual(await cluster.proved(), [
+      "master-2.example.com is called Ready, but sent no heartbeat since the last API restarted; look at the node service there",
+    ]);
+  });
+  it("that is gone is told, unless it is the one that leaves", async () => {
+    cluster.names = clusterNodes.slice(1);
+    assert.deepEqual(await cluster.proved(), [
+      "master-0.example.com was Ready before this run, and the cluster has no such Node any more",
+    ]);
+  });
+});
+
+it("a lease that nobody renews is told", async () => {
+  cluster.scheduler = () => leaseObject("kube-scheduler", 0);
+  const [trouble = "", ...more] = await cluster.proved();
+  assert.match(trouble, /^the lease kube-scheduler is with master-0\.example\.com, which did not renew it for 12\d s$/);
+  assert.deepEqual(more, []);
+});
+
+describe("pods that are Pending", () => {
+  const reason = "0/4 nodes are available: 1 Insufficient cpu, 3 node(s) didn't match node selector.";
+  it("for one that the drain moved are told with the scheduler's reason, others are not", async () => {
+    cluster.pending = `default|router-1-new|ReplicationController|router-1|False||${reason}|\ndemo|old|ReplicaSet|other|False||${reason}|\n`;
+    assert.deepEqual(await cluster.proved(), [
+      `default/router-1-new, in place of a pod that the drain moved, is Pending: ${reason.slice(0, -1)}`,
+    ]);
+    assert.ok(secondsSinceStart() >= 30 && secondsSinceStart() < 60, "the scheduler may think again");
+  });
+  it("… and with what their containers wait for, once they have a Node", async () => {
+    cluster.pending = "default|router-1-new|ReplicationController|router-1|True|ErrImagePull||\n";
+    assert.deepEqual(await cluster.proved(), [
+      "default/router-1-new, in place of a pod that the drain moved, is Pending: ErrImagePull",
+    ]);
+    assert.ok(secondsSinceStart() >= 120);
+  });
+});
+
+it("a cluster that cannot be asked fails nothing; every master is tried", async () => {
+  cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1], leaders: ["", 1] });
+  const troubles = await cluster.proved();
+  assert.deepEqual(troubles, [
+    "the cluster could not be asked: nodes: Unable to connect to the server",
+    "who leads the controllers cannot be asked",
+  ]);
+  assert.deepEqual(new Set(cluster.asked), new Set([master(0), master(1), master(2)]));
+});

@@ -1,0 +1,160 @@
+/** The order of the tree: no circle of imports, one place for each exported name, and files where they are sought. */
+import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import ts from "typescript";
+
+const root = join(import.meta.dirname, "..");
+const folders = ["providers", "components", "commands", "scripts", "tools", "lab", "simulator", "bench", "tests"];
+
+/** Who → whom it imports. */
+type Graph = ReadonlyMap<string, readonly string[]>;
+
+interface Import {
+  readonly from: string;
+  readonly to: string;
+  /** `import type`: at run time it is not there. */
+  readonly typesOnly: boolean;
+}
+
+interface Declared {
+  readonly name: string;
+  readonly file: string;
+  readonly exported: boolean;
+}
+
+const sourceFiles = globSync(["*.{ts,mjs}", `{${folders.join(",")}}/**/*.{ts,mjs}`], { cwd: root }).filter(
+  (file) => !file.startsWith("tests/fixtures/"),
+);
+const sources = new Map(
+  sourceFiles.map((file) => [
+    file,
+    ts.createSourceFile(file, readFileSync(join(root, file), "utf8"), ts.ScriptTarget.Latest),
+  ]),
+);
+const imports = [...sources].flatMap(([file, source]) => importsOf(file, source));
+
+function importsOf(file: string, { statements }: ts.SourceFile): Import[] {
+  return statements.flatMap((statement) => {
+    if (!ts.isImportDeclaration(statement) && !ts.isExportDeclaration(statement)) return [];
+    const { moduleSpecifier: module } = statement;
+    if (module === undefined || !ts.isStringLiteral(module) || !module.text.startsWith(".")) return [];
+    const typesOnly = ts.isImportDeclaration(statement)
+      ? statement.importClause?.phaseModifier === ts.SyntaxKind.TypeKeyword
+      : statement.isTypeOnly;
+    return [{ from: file, to: join(dirname(file), module.text), typesOnly }];
+  });
+}
+
+function graphOf(links: readonly (readonly [string, string])[]): Graph {
+  const graph = new Map<string, string[]>();
+  for (const [from, to] of links) if (from !== to) graph.set(from, [...(graph.get(from) ?? []), to]);
+  return graph;
+}
+
+/** The first circle, told from its start to its start; empty when there is none. */
+function circleIn(graph: Graph): string[] {
+  const done = new Set<string>();
+  const walk = (node: string, path: readonly string[]): string[] => {
+    if (path.includes(node)) return [...path.slice(path.indexOf(node)), node];
+    if (done.has(node)) return [];
+    for (const next of graph.get(node) ?? []) {
+      const circle = walk(next, [...path, node]);
+      if (circle.length > 0) return circle;
+    }
+    done.add(node);
+    return [];
+  };
+  for (const node of graph.keys()) {
+    const circle = walk(node, []);
+    if (circle.length > 0) return circle;
+  }
+  return [];
+}
+
+/** What a file declares at its top level. */
+function declaredIn(file: string, { statements }: ts.SourceFile): Declared[] {
+  return statements.flatMap((statement) => {
+    const exported =
+      ts.canHaveModifiers(statement) &&
+      ts.getModifiers(statement)?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword) === true;
+    return namesOf(statement).map((name) => ({ name, file, exported }));
+  });
+}
+
+function namesOf(statement: ts.Statement): string[] {
+  if (ts.isVariableStatement(statement))
+    return statement.declarationList.declarations.flatMap(({ name }) => boundBy(name));
+  const isNamed =
+    ts.isFunctionDeclaration(statement) ||
+    ts.isClassDeclaration(statement) ||
+    ts.isInterfaceDeclaration(statement) ||
+    ts.isTypeAliasDeclaration(statement);
+  return isNamed && statement.name !== undefined ? [statement.name.text] : [];
+}
+
+const boundBy = (name: ts.BindingName): string[] =>
+  ts.isIdentifier(name)
+    ? [name.text]
+    : name.elements.flatMap((element) => (ts.isBindingElement(element) ? boundBy(element.name) : []));
+
+/** Exported names that another file declares too, each with all of its files. */
+function severalPlaces(declared: readonly Declared[]): string[] {
+  const filesOf = new Map<string, Set<string>>();
+  for (const { name, file } of declared) filesOf.set(name, (filesOf.get(name) ?? new Set()).add(file));
+  const exported = new Set(declared.filter((entry) => entry.exported).map(({ name }) => name));
+  return [...filesOf].flatMap(([name, where]) =>
+    where.size > 1 && exported.has(name) ? [`${name}: ${[...where].join(", ")}`] : [],
+  );
+}
+
+test("a circle would be found", () => {
+  const links = ["ab", "bc", "cd", "db"].map(([from = "", to = ""]) => [from, to] as const);
+  assert.deepEqual(circleIn(graphOf(links)), ["b", "c", "d", "b"]);
+  assert.deepEqual(circleIn(graphOf(links.slice(0, 3))), []);
+});
+
+test("no circle of files", () => {
+  assert.ok(imports.length > sourceFiles.length, "imports are not found");
+  assert.deepEqual(circleIn(graphOf(imports.map(({ from, to }) => [from, to]))), []);
+});
+
+test("a name in two places would be found", () => {
+  const texts = {
+    "a.ts": "export const [one, { two }] = x; const three = 1;",
+    "b.ts": "function two() {}",
+    "c.ts": "const three = 1;",
+  };
+  const declared = Object.entries(texts).flatMap(([file, text]) =>
+    declaredIn(file, ts.createSourceFile(file, text, ts.ScriptTarget.Latest)),
+  );
+  assert.deepEqual(severalPlaces(declared), ["two: a.ts, b.ts"]);
+});
+
+test("an exported name is declared in one file", () => {
+  assert.deepEqual(severalPlaces([...sources].flatMap(([file, source]) => declaredIn(file, source))), []);
+});
+
+test("every source file that a comment names is there", () => {
+  const named = [...sources].flatMap(([file, { text }]) =>
+    (text.match(/^\s*(?:\/\*\*|\*|\/\/) .*/gm) ?? [])
+      .flatMap((comment) => comment.match(/\w[\w./-]*\w\.(?:ts|mjs)\b/g) ?? [])
+      .map((name) => ({ file, name })),
+  );
+  assert.ok(named.length > 10, "names are not found");
+  assert.deepEqual(
+    named.filter(({ name }) => !sourceFiles.some((path) => `/${path}`.endsWith(`/${name}`))),
+    [],
+  );
+});
+
+test("each section of the refusals has a file or folder of its name in Preflight", () => {
+  const headings = [...readFileSync(join(root, "docs/refusals.md"), "utf8").matchAll(/^## (?:The )?(.+)$/gm)];
+  const names = headings.map(([, title = ""]) => title.toLowerCase().replaceAll(" ", "-"));
+  assert.ok(names.length > 5, "sections are not found");
+  assert.deepEqual(
+    names.filter((name) => globSync(`providers/checks/${name}{.ts,/*.ts}`, { cwd: root }).length === 0),
+    [],
+  );
+});

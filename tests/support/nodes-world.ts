@@ -1,0 +1,156 @@
+/** An imaginary cluster with nodes: two with routers in the pools, and others with applications. */
+import type { RoomNode, RoomPod } from "../../providers/cluster/api/capacity-facts.ts";
+import type { Budget } from "../../providers/cluster/api/disruption-budgets.ts";
+import { noVolumes } from "../../providers/cluster/api/volumes.ts";
+import type { HostAddresses } from "../../providers/cluster/host/facts.ts";
+import { masterFacts, nodeFacts } from "../../providers/cluster/master/facts.ts";
+import type { World } from "../../providers/engine/model/world.ts";
+import { mapValues } from "../../providers/formats/collections.ts";
+import {
+  balancerAddresses,
+  healthyWorld,
+  inventoryOfFile,
+  inventoryText,
+  nodeParts,
+  probed,
+  runningService,
+  swap,
+  withBalancer,
+  withCluster,
+  withMasterConfig,
+} from "./world.ts";
+
+export const workerAddresses: HostAddresses = Object.fromEntries(
+  ["infra-0", "infra-1", "node-1", "node-2", "node-3", "node-4"].map((name, n) => [name, `192.168.55.${40 + n}`]),
+);
+
+const roleOf = (name: string): Map<string, string> => new Map([["role", name.replace(/-\d+$/, "")]]);
+
+export const roomNode = (name: string, more: Partial<RoomNode> = {}): RoomNode => ({
+  name,
+  labels: new Map([...roleOf(name), ["host", name]]),
+  taints: [],
+  offers: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
+  takesPods: true,
+  ...more,
+});
+
+/** A ready pod of an application, which may run on every host of its node's role. */
+export const roomPod = (application: string, node: string, more: Partial<RoomPod> = {}): RoomPod => ({
+  namespace: "demo",
+  name: `${application}-${node}`,
+  owner: "ReplicationController",
+  controller: application,
+  mirror: false,
+  node,
+  labels: new Map([["app", application]]),
+  config: "",
+  images: [],
+  ending: false,
+  ready: true,
+  unplaceable: false,
+  asks: { cpu: 0.5, memory: 2 ** 30 },
+  hostPorts: [],
+  selector: roleOf(node),
+  near: [],
+  apart: [],
+  tolerations: [],
+  created: 0,
+  volumes: noVolumes,
+  pinned: false,
+  ...more,
+});
+
+export const routerPod = (node: string, more: Partial<RoomPod> = {}): RoomPod =>
+  roomPod("router-1", node, {
+    namespace: "default",
+    labels: new Map([["router", "router"]]),
+    config: "router",
+    hostPorts: ["80/TCP", "443/TCP"],
+    selector: roleOf("infra-0"),
+    ...more,
+  });
+
+export const budgetOf = (application: string, allowed: number): Budget => ({
+  namespace: "demo",
+  name: application,
+  allowed,
+  healthy: 2,
+  desired: 2 - allowed,
+  expected: 2,
+  wants: `minAvailable ${2 - allowed}`,
+  empty: false,
+  selector: { labels: new Map([["app", application]]), requirements: [] },
+});
+
+/** The world with these pods and budgets, wherever it tells of them. */
+export function withWorkloads(world: World, pods: readonly RoomPod[], budgets: readonly Budget[] = []): World {
+  const names = Object.keys(workerAddresses);
+  const on = mapValues(workerAddresses, (_address, name) => pods.filter(({ node }) => node === name));
+  const labelled = (some: readonly RoomPod[]) =>
+    new Map(some.map(({ namespace, name, labels, ending }) => [`${namespace}/${name}`, { labels, ending }]));
+  return {
+    ...withCluster(world, {
+      pods: mapValues(on, (some) => some.map((pod) => ({ ...pod, uid: pod.name, localData: false, phase: "Running" }))),
+    }),
+    budgets: { budgets, pods: new Map(Object.entries(mapValues(on, labelled))) },
+    room: { nodes: names.map((name) => roomNode(name)), pods, volumes: [], services: [] },
+  };
+}
+
+const workerCreated = 1_600_000_000;
+
+const routerPools = ["router80", "router443"].map((backend) => ({
+  backend,
+  servers: ["infra-0", "infra-1"].map((server) => ({ backend, server, status: "UP", sessions: 0, check: "L4OK" })),
+}));
+
+/** Four masters, and the workers. */
+export function worldWithWorkers(): World {
+  const base = healthyWorld(4);
+  const answers = mapValues(workerAddresses, (_address, name) =>
+    probed({ ...nodeParts(name, 4), "service:origin-node": runningService }),
+  );
+  const nodes = mapValues(answers, nodeFacts);
+  const names = Object.keys(workerAddresses);
+  const inventory = swap(inventoryText(4), "[nodes]\n", `[nodes]\n${names.join("\n")}\n`);
+  const world = withCluster(
+    {
+      ...base,
+      nodes,
+      hosts: { ...base.hosts, ...mapValues(answers, masterFacts) },
+      inventory: inventoryOfFile("/srv/stack/hosts", `${inventory}\n[routers]\ninfra-0\ninfra-1\n`),
+    },
+    (cluster) => ({
+      nodes: [
+        ...cluster.nodes.filter((node) => node.master),
+        ...Object.entries(workerAddresses).map(([name, address]) => ({
+          name,
+          address,
+          ready: true,
+          unschedulable: false,
+          master: false,
+          created: workerCreated,
+          machine: nodes[name]?.identity.machineId ?? "",
+        })),
+      ],
+    }),
+  );
+  const pools = routerPools.map(({ backend, servers }) => {
+    const lines = servers.map(
+      ({ server }) => `    server ${server} ${workerAddresses[server] ?? ""}:${backend.slice(6)} check\n`,
+    );
+    return `\nbackend ${backend}\n${lines.join("")}`;
+  });
+  const balanced = Object.keys(balancerAddresses).reduce(
+    (now, name) =>
+      withBalancer(
+        withMasterConfig(now, name, (text) => text + pools.join("")),
+        name,
+        ({ stats = [] }) => ({ stats: [...stats, ...routerPools.flatMap(({ servers }) => servers)] }),
+      ),
+    world,
+  );
+  const applications = [roomPod("web", "node-1"), roomPod("web", "node-2"), roomPod("mail", "node-3")];
+  return withWorkloads(balanced, [routerPod("infra-0"), routerPod("infra-1"), ...applications], [budgetOf("web", 1)]);
+}

@@ -1,0 +1,64 @@
+/**
+ * Judgements with texts in place of refusals, for tests that compare sentences. On the way it is proved that codes and
+ * risks say what the texts do.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { Judgement } from "../../providers/engine/model/check-result.ts";
+import { Refusal, missingRisks, refusalTexts } from "../../providers/formats/text/refusal.ts";
+import { judgeChange } from "../../providers/resources/preflight/run-checks.ts";
+
+type InTexts<Value> = Value extends readonly Refusal[] ? readonly string[] : Value;
+export type JudgementInTexts<Told = Judgement> = { readonly [Key in keyof Told]: InTexts<Told[Key]> };
+
+// a double is gone from a judgement, so comparisons are proved where they are made
+const isSameAs = Reflect.get(Refusal.prototype, "isSameAs");
+Refusal.prototype.isSameAs = function (this: Refusal, other: Refusal): boolean {
+  const isSame = isSameAs.call(this, other);
+  const both = [this, other].map(({ code, about, message }) => `${code} (${about}): ${message}`).join("\n");
+  assert.equal(
+    isSame,
+    this.message === other.message,
+    `the same code and subject, or the same text, but not both:\n${both}`,
+  );
+  return isSame;
+};
+
+/** Names that a text asks to acknowledge. */
+const risksIn = (text: string): Set<string> =>
+  new Set(
+    [...text.matchAll(/\backnowledge `([^`\s]+)`|`([^`\s]+)` is not acknowledged/g)].map(
+      ([, asked, missing]) => asked ?? missing ?? "",
+    ),
+  );
+
+/** The same refusals, each of which has the risks of its text, and a code and subject of its own. */
+export function provedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
+  for (const [at, refusal] of refusals.entries()) {
+    assert.deepEqual(missingRisks([refusal]), [...risksIn(refusal.message)], refusal.message);
+    for (const other of refusals.slice(0, at)) other.isSameAs(refusal);
+  }
+  return refusals;
+}
+
+/** Of a whole judgement, or of what a single check says. */
+export function inTexts<Told extends Partial<Judgement>>(reported: Told): JudgementInTexts<Told> {
+  const { refusals, passing } = reported;
+  provedRefusals([...(refusals ?? []), ...(passing ?? [])]);
+  return {
+    ...reported,
+    ...(refusals && { refusals: refusalTexts(refusals) }),
+    ...(passing && { passing: refusalTexts(passing) }),
+  } as JudgementInTexts<Told>;
+}
+
+export const judgeInTexts = (...asked: Parameters<typeof judgeChange>): JudgementInTexts =>
+  inTexts(judgeChange(...asked));
+
+/** Any refusals with these texts. */
+export const refusalsSaying = (...texts: readonly string[]): Refusal[] =>
+  texts.map((text) => new Refusal("change-refused", text, { about: text }));
+
+/** What follows the reasons of a refusal that this section of the manual explains. */
+export const manualEnd = (section?: string): string =>
+  `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/refusals.md")}`;

@@ -1,0 +1,758 @@
+/**
+ * A healthy cluster as the probes would have seen it, for the tests of the plan: the texts are those of `lab/hosts.sh`
+ * and `lab/stack.ts`, and every fact goes through the readers of `facts.ts`. A test changes one thing of it;
+ * `worldAfter` says what the hosts show once a step is done.
+ */
+import { createHash } from "node:crypto";
+import { budgetFacts } from "../../providers/cluster/api/disruption-budgets.ts";
+import { type ClusterFacts, clusterFacts } from "../../providers/cluster/api/facts.ts";
+import type { ArchivedAuthority } from "../../providers/cluster/archive/archived-ca.ts";
+import { type BalancerFacts, balancerFacts } from "../../providers/cluster/haproxy/facts.ts";
+import {
+  type FileFacts,
+  type FileReplacement,
+  type HostAddresses,
+  isReachable,
+} from "../../providers/cluster/host/facts.ts";
+import {
+  type InventoryFacts,
+  type InventoryFileFacts,
+  inventoryFiles,
+} from "../../providers/cluster/inventory/facts.ts";
+import {
+  type AuthorityFacts,
+  type EtcdFacts,
+  type MasterFacts,
+  type NodeFacts,
+  masterFacts,
+  nodeFacts,
+} from "../../providers/cluster/master/facts.ts";
+import { withLeaving, withStaying } from "../../providers/engine/model/change-edits.ts";
+import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
+import type { Step } from "../../providers/engine/model/step.ts";
+import type { Change, World } from "../../providers/engine/model/world.ts";
+import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
+import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
+import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
+import { asMasters } from "../../providers/formats/roles.ts";
+import { type Settings, checkSettings, declaredHosts } from "../../providers/formats/settings.ts";
+import { removalPlansFor } from "../../providers/resources/chain.ts";
+
+/**
+ * What one part of a probe gave: text of a `part` or `file`, output and exit code of a `checked` one, or why there is
+ * none.
+ */
+export type Given = string | Buffer | readonly [output: string, exit: number] | { readonly state: string };
+
+const mark = "0b5f3c1e-7d52-4c0e-9a41-6f2d8e7c9b10";
+/** A probe's output, in the very form of `framed-answers.ts`. */
+export function probed(parts: Readonly<Record<string, Given>>): string {
+  const frames = Object.entries(parts).map(([name, given]) => frameOf(name, given));
+  return `\n${btoa(`${mark}\n${frames.join("")}\n${mark} end`)}\n`;
+}
+/** One character for each byte, which is what `btoa` takes. */
+const asBytes = (given: string | Buffer): string =>
+  typeof given === "string" && Buffer.byteLength(given) === given.length
+    ? given
+    : Buffer.from(given).toString("latin1");
+function frameOf(name: string, given: Given): string {
+  const head = (state: string): string => asBytes(`\n${mark} ${name} ${state}\n`);
+  if (typeof given === "string" || Buffer.isBuffer(given)) return head("0") + asBytes(given);
+  return "state" in given ? head(given.state) : `${head("checked")}${asBytes(given[0])}::${given[1]}\n`;
+}
+/** What a probe printed, as a text to search in. */
+export const printedProbe = (stdout: string): string =>
+  Buffer.from(stdout.trim().split("\n").at(-1) ?? "", "base64").toString();
+
+export const master = (n: number): string => `master-${n}.example.com`;
+const addressesOfMasters = [
+  "192.168.55.8",
+  "192.168.55.12",
+  "192.168.55.13",
+  "192.168.55.21",
+  "192.168.55.22",
+  "192.168.55.23",
+];
+/** Above 2^53, as real ones are. */
+export const etcdMemberIds = [
+  "8e9e05c52164694d",
+  "91bc3c398fb3c146",
+  "fd422379fda50e48",
+  "ed4f0efd277d7599",
+  "a3f1c5e7d9b8240a",
+  "c9d21f3e5a7b6c80",
+] as const;
+export const masterAddress = (n: number): string => addressesOfMasters[n] ?? "";
+export const memberIdOf = (n: number): string => etcdMemberIds[n] ?? "";
+const decimal = (n: number): string => BigInt(`0x${memberIdOf(n)}`).toString();
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
+
+/** The first `count` masters: name → address. */
+export const mastersOf = (count: number): Record<string, string> =>
+  Object.fromEntries(numbers(count).map((n) => [master(n), masterAddress(n)]));
+
+export const balancerAddresses: HostAddresses = {
+  "lb-0.example.com": "192.168.55.5",
+  "lb-1.example.com": "192.168.55.6",
+};
+export const nodeAddresses: HostAddresses = { "node-0.example.com": "192.168.55.31" };
+const asHosts = (hosts: HostAddresses) =>
+  Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address }]));
+
+/** The stack's configuration as the administrator writes it. */
+export const settingsWith = (masters: HostAddresses, acknowledge: readonly string[] = []) => ({
+  masters: asHosts(masters),
+  loadBalancers: asHosts(balancerAddresses),
+  nodes: asHosts(nodeAddresses),
+  inventory: { path: "./hosts" },
+  acknowledge: [...acknowledge],
+});
+
+/** Of `count` masters those numbered leave; the others stay. */
+export function changeWithout(count: number, leaving: readonly number[], acknowledge: readonly string[] = []): Change {
+  const pick = (stays: boolean): Record<string, string> =>
+    Object.fromEntries(
+      numbers(count)
+        .filter((n) => leaving.includes(n) !== stays)
+        .map((n) => [master(n), masterAddress(n)]),
+    );
+  const staying = pick(true);
+  const settings: Settings = checkSettings(settingsWith(staying, acknowledge));
+  return withLeaving(
+    withStaying({ hosts: {}, settings, removals: removalPlansFor(settings) }, declaredHosts(settings)),
+    asMasters(pick(false)),
+  );
+}
+
+/** When the configuration was written, when the components were started, and what the hosts' clocks say now. */
+export const configuredAt = 1_700_000_000;
+export const startedAt = configuredAt + 500;
+export const probedAt = configuredAt + 90_000;
+/** Two years later, as openssl prints it. */
+/** It ends on 2025-11-14 at 22:13:20 GMT; its key is gone. */
+const certificate = `-----BEGIN CERTIFICATE-----
+MIIBBjCBrQIBATAKBggqhkjOPQQDAjANMQswCQYDVQQDDAJjYTAeFw0yMzExMDEw
+MDAwMDBaFw0yNTExMTQyMjEzMjBaMBIxEDAOBgNVBAMMB2V4YW1wbGUwWTATBgcq
+hkjOPQIBBggqhkjOPQMBBwNCAARkuW0gmYAn6/YVkKvX09hhIbTDfORYR7i3ZMAu
+Vuw+Dvlym/yJvNZFVdVwOeBepSTgOaSo+pe/PSzqDWsTUBr1MAoGCCqGSM49BAMC
+A0gAMEUCIQCwH3tTRrkCP6nvR0pdyC91bYyo/jVL/NLAXrBJxgyHCQIgV7GKZG2+
+6uQsIG6TEhdch3dBzbC4UURt/i6MOGuQ7i4=
+-----END CERTIFICATE-----`;
+
+/** The certificate of every master's API, with the names that they share; it expires with the other one. */
+const apiCertificateText = `-----BEGIN CERTIFICATE-----
+MIIBTTCB9KADAgECAgECMAoGCCqGSM49BAMCMA0xCzAJBgNVBAMMAmNhMB4XDTIz
+MTEwMTAwMDAwMFoXDTI1MTExNDIyMTMyMFowFTETMBEGA1UEAwwKMTcyLjMwLjAu
+MTBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABP9eWLWyFenSN3wlwGJWgTtIJCM7
+CdO30V4Tnvj5QWTb6OMF7vLhovKnIBJEK8/VRS1O7hr0+Fn2j18Mq5vZP7qjPTA7
+MDkGA1UdEQQyMDCCEGxiLTAuZXhhbXBsZS5jb22CFmt1YmVybmV0ZXMuZGVmYXVs
+dC5zdmOHBKweAAEwCgYIKoZIzj0EAwIDSAAwRQIgEaRJ6kEXVYRTcAbPkX91+pfj
+8eMRA9PEyhut9KhwpccCIQDxsF8ikm7p6E+DczeEwTPRZNCgRYpiThdtqBq0mnh2
+nA==
+-----END CERTIFICATE-----`;
+
+/** As openshift-ansible lays it down, as far as it is read. */
+export const etcdManifestText = (endpoint: string): string => `apiVersion: v1
+kind: Pod
+spec:
+  containers:
+  - name: etcd
+    livenessProbe:
+      exec:
+        command: [etcdctl, --cert-file, /etc/etcd/peer.crt, --endpoints, "${endpoint}", cluster-health]
+`;
+
+export const etcdConfText = (n: number, count: number): string => `ETCD_NAME=${master(n)}
+ETCD_LISTEN_PEER_URLS=https://${masterAddress(n)}:2380
+ETCD_DATA_DIR=/var/lib/etcd/
+#ETCD_WAL_DIR=""
+ETCD_LISTEN_CLIENT_URLS=https://${masterAddress(n)}:2379
+
+
+#[cluster]
+ETCD_INITIAL_ADVERTISE_PEER_URLS=https://${masterAddress(n)}:2380
+ETCD_INITIAL_CLUSTER=${numbers(count)
+  .map((m) => `${master(m)}=https://${masterAddress(m)}:2380`)
+  .join(",")}
+ETCD_INITIAL_CLUSTER_STATE=new
+ETCD_INITIAL_CLUSTER_TOKEN=etcd-cluster-1
+ETCD_ADVERTISE_CLIENT_URLS=https://${masterAddress(n)}:2379
+`;
+
+export const masterConfigText = (n: number, count: number): string => `apiVersion: v1
+# the API's own etcd clients
+etcdClientInfo:
+  ca: master.etcd-ca.crt
+  certFile: master.etcd-client.crt
+  urls:
+${numbers(count)
+  .map((m) => `  - https://${master(m)}:2379\n`)
+  .join("")}kind: MasterConfig
+kubernetesMasterConfig:
+  masterCount: ${count}
+  masterIP: ${masterAddress(n)}
+oauthConfig:
+  identityProviders:
+  - provider:
+      bindPassword: LABCANARYbindpassword
+`;
+
+export const masterEnvText = (count: number): string => `# Proxy and logging of the master's static pods
+DEBUG_LOGLEVEL=1
+NO_PROXY=.cluster.local,.svc,localhost,${numbers(count).map(master).join(",")},172.30.0.1
+`;
+
+export const flanneldText = (count: number): string => `# etcd url location.  Point this to the server where etcd runs
+FLANNEL_ETCD_ENDPOINTS=${numbers(count)
+  .map((m) => `https://${master(m)}:2379`)
+  .join(",")}
+FLANNEL_ETCD_PREFIX="/openshift.com/network"
+`;
+
+/** @param admin the stats socket may change servers */
+export const haproxyText = (count: number, admin: boolean): string => `global
+    daemon
+    stats socket /var/lib/haproxy/stats${admin ? " mode 600 level admin expose-fd listeners" : ""}
+
+defaults
+    mode                    http
+    retries                 3
+
+listen stats
+    bind :9000
+    mode http
+    stats enable
+    stats uri /
+
+frontend  atomic-openshift-api
+    bind *:8443
+    default_backend atomic-openshift-api
+    mode tcp
+
+backend atomic-openshift-api
+    balance source
+    mode tcp
+${numbers(count)
+  .map((m) => `    server      master${m} ${masterAddress(m)}:8443 check\n`)
+  .join("")}`;
+
+export const inventoryText = (count: number): string => `[OSEv3:children]
+masters
+nodes
+etcd
+lb
+
+[OSEv3:vars]
+ansible_user=root
+openshift_release="3.11"
+
+# host group for masters
+[masters]
+${numbers(count)
+  .map((m) => `${master(m)}\n`)
+  .join("")}
+# host group for etcd
+[etcd]
+master-[0:${count - 1}].example.com
+
+[lb]
+lb-[0:1].example.com
+
+[nodes]
+${numbers(count)
+  .map((m) => `${master(m)} openshift_node_group_name='node-config-master'\n`)
+  .join("")}node-0.example.com openshift_node_group_name='node-config-compute' # the application node
+`;
+
+export const membersText = (count: number): string =>
+  numbers(count)
+    .map(
+      (m) =>
+        `${memberIdOf(m)}, started, ${master(m)}, https://${masterAddress(m)}:2380, https://${masterAddress(m)}:2379\n`,
+    )
+    .join("");
+
+const statusText = (n: number, leader: number): string =>
+  `[{"Endpoint":"https://${masterAddress(n)}:2379","Status":{"header":{"cluster_id":14841639068965178418,"member_id":${decimal(n)},` +
+  `"revision":${9_007_199_254_741_000n + BigInt(n)},"raft_term":2},"version":"3.2.32","dbSize":25165824,"leader":${decimal(leader)},"raftIndex":${80_000 + n},"raftTerm":2}}]\n`;
+
+const service = (load: string, active: string, file: string): string =>
+  `LoadState=${load}\nActiveState=${active}\nUnitFileState=${file}\n`;
+export const runningService = service("loaded", "active", "enabled");
+const absent = service("not-found", "inactive", "");
+const machineId = (name: string): string => createHash("md5").update(name).digest("hex");
+const ready = "healthz/ready\nok\n200\n";
+
+export const sha256OfText = (text: string): string => createHash("sha256").update(text).digest("hex");
+/** sha256 of the two ca.crt. */
+export const ca = { openshift: sha256OfText("openshift-signer"), etcd: sha256OfText("etcd-signer") };
+/** A place of a CA as the probe tells it, of the cluster's own CA and whole. */
+export function authorityFactsAt(path: string, serial: string, over: Partial<AuthorityFacts> = {}): AuthorityFacts {
+  const isEtcd = path.endsWith("/ca/serial");
+  return {
+    path,
+    serial,
+    certificate: [isEtcd ? ca.etcd : ca.openshift],
+    key: true,
+    digest: sha256OfText(isEtcd ? `the tree of ${serial}` : serial),
+    ...over,
+  };
+}
+
+/** An archive of this machine with these places. */
+export const archivedAuthorityOf = (
+  places: readonly AuthorityFacts[],
+  takenAt = "2026-11-20T10:00:00.000Z",
+): ArchivedAuthority => ({
+  archive: `/srv/backups/${takenAt.slice(0, 10)}.tar.gz`,
+  sha256: sha256OfText(takenAt),
+  bytes: 1000,
+  takenAt,
+  places: places.map((place) => ({ ...place, members: [place.path.slice(1)] })),
+});
+
+/** Every part of `masterProbe` for a healthy master. */
+export const masterParts = (n: number, count: number, leader = 0): Record<string, Given> => ({
+  hostname: `${master(n)}\n`,
+  "machine-id": `${machineId(master(n))}\n`,
+  time: `${probedAt}\n`,
+  "etcd.conf": etcdConfText(n, count),
+  "master-config": masterConfigText(n, count),
+  "master.env": masterEnvText(count),
+  flanneld: flanneldText(count),
+  "service:flanneld": runningService,
+  "stale:flanneld": "",
+  manifest: etcdManifestText(`https://${masterAddress(n)}:2379`),
+  pods: "apiserver.yaml\ncontroller.yaml\netcd.yaml\n",
+  disabled: "ls: cannot access '/etc/origin/node/pods/disabled': No such file or directory\n",
+  "config-mtime": `${configuredAt}\n`,
+  "etcd-data": "there\n",
+  started: `2379 811 ${startedAt}\n8443 812 ${startedAt}\n8444 813 ${startedAt}\n`,
+  "service:origin-node": runningService,
+  "service:atomic-openshift-node": absent,
+  free: "/dev/vda1 41152736 9000000 30000000 24% /\n900\t/etc/origin\n300\t/etc/etcd\n100\t/etc/sysconfig\n",
+  authority:
+    n === 0
+      ? `/etc/origin/master/ca.serial.txt 1F ${ca.openshift} ${ca.openshift} key ${sha256OfText("1F")}\n/etc/etcd/ca/serial 0A ${ca.etcd} ${ca.etcd} key ${sha256OfText("the tree of 0A")}\n`
+      : "",
+  trust: `/etc/origin/master/ca.crt ${ca.openshift}\n/etc/etcd/ca.crt ${ca.etcd}\n`,
+  openssl: "/usr/bin/openssl\n",
+  certificates: [
+    ...["peer", "server", "ca"].map((name) => `/etc/etcd/${name}.crt\n${certificate}\n`),
+    `/etc/origin/master/master.server.crt\n${apiCertificateText}\n`,
+  ].join(""),
+  ready,
+  via: "host\n",
+  members: [membersText(count), 0],
+  status: [statusText(n, leader), 0],
+  health: [`https://${masterAddress(n)}:2379 is healthy: successfully committed proposal: took = 1.698385ms\n`, 0],
+  alarms: ["", 0],
+  v2: ["/openshift.com\n", 0],
+});
+
+const statsText = (count: number): string =>
+  [
+    "# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,chkfail,chkdown,lastchg,downtime,qlimit,pid,iid,sid,throttle,lbtot,tracked,type,rate,rate_lim,rate_max,check_status,",
+    "stats,FRONTEND,,,0,0,2000,0,0,0,0,0,0,,,,,OPEN,,,,,,,,,1,2,0,,,,0,0,0,0,,",
+    "atomic-openshift-api,FRONTEND,,,0,0,2000,0,0,0,0,0,0,,,,,OPEN,,,,,,,,,1,3,0,,,,0,0,0,0,,",
+    ...numbers(count).map(
+      (m) =>
+        `atomic-openshift-api,master${m},0,0,2,9,,40,0,0,,0,,0,0,0,0,UP,1,1,0,0,0,90,0,,1,4,${m + 1},,40,,2,0,,3,L4OK,`,
+    ),
+    "atomic-openshift-api,BACKEND,0,0,0,0,200,0,0,0,0,0,,0,0,0,0,UP,4,4,0,,0,90,0,,1,4,0,,0,,1,0,,3,,",
+    "",
+  ].join("\n");
+
+/** Every part of `balancerProbe` for a healthy haproxy; the second one's stats socket is admin-level, as in the lab. */
+export const balancerParts = (name: string, count: number): Record<string, Given> => ({
+  hostname: `${name}\n`,
+  "machine-id": `${machineId(name)}\n`,
+  time: `${probedAt}\n`,
+  configured: "/etc/haproxy/haproxy.cfg\n",
+  program: "/usr/sbin/haproxy",
+  options: "",
+  words: "/usr/sbin/haproxy\n-Ws\n-f\n/etc/haproxy/haproxy.cfg\n-p\n/run/haproxy.pid\n",
+  "path:1": "/etc/haproxy/haproxy.cfg",
+  "real:1": "/etc/haproxy/haproxy.cfg\n",
+  "config:1": haproxyText(count, name.startsWith("lb-1")),
+  "written:1": `${configuredAt}\n`,
+  "kept:1": "",
+  aliases: "",
+  valid: ["Configuration file is valid\n", 0],
+  service: "LoadState=loaded\nActiveState=active\nCanReload=yes\nMainPID=77\n",
+  version: "HA-Proxy version 2.6.12-1+deb12u1 2023/12/16 - https://haproxy.org/\n",
+  born: `${startedAt}\n`,
+  socket: `${name.startsWith("lb-1") ? 0 : 1} /var/lib/haproxy/stats\n`,
+  listening:
+    "State  Recv-Q Send-Q Local Address:Port Peer Address:Port\nLISTEN 0      2000   0.0.0.0:8443   0.0.0.0:*\n",
+  stats: [statsText(count), 0],
+  through: ready,
+});
+
+/** Every part of `nodeProbe` for a healthy application node. */
+export const nodeParts = (name: string, count: number): Record<string, Given> => ({
+  hostname: `${name}\n`,
+  "machine-id": `${machineId(name)}\n`,
+  time: `${probedAt}\n`,
+  flanneld: flanneldText(count),
+  "service:flanneld": runningService,
+  "stale:flanneld": "",
+});
+
+const leaderAnnotation = `{"holderIdentity":"${master(0)}_5f0d39c8-7d1c-11ee-9f2a-525400d2a1b0","leaseDurationSeconds":15}`;
+
+const masterRole = "node-role.kubernetes.io/master:true";
+
+/** Every part of `clusterProbe`, with the pods of the hosts that leave. */
+export const clusterParts = (count: number, leaving: readonly string[]): Record<string, Given> => ({
+  nodes: [
+    numbers(count)
+      .map((m) => `${master(m)}||True|${masterAddress(m)}|2023-11-01T10:00:00Z|map[${masterRole} zone:a]\n`)
+      .join("") +
+      Object.entries(nodeAddresses)
+        .map(([name, at]) => `${name}||True|${at}||map[zone:a]\n`)
+        .join(""),
+    0,
+  ],
+  endpoints: [
+    `${numbers(count)
+      .map((m) => `${masterAddress(m)} `)
+      .join("")}|https=8443 dns=8053 dns-tcp=8053 \n`,
+    0,
+  ],
+  leaders: [`openshift-master-controllers|${leaderAnnotation}\nextension-apiserver-authentication|\n`, 0],
+  leases: ['error: the server doesn\'t have a resource type "leases"\n', 1],
+  ...Object.fromEntries(leaving.map((name): [string, Given] => [`pods:${name}`, [podsText(name), 0]])),
+});
+/**
+ * Static pods, a daemon's, a finished one, and one that a drain has to move:
+ * `namespace|name|owner|mirror|emptyDir|phase|uid|controller`.
+ */
+const podsText = (name: string): string =>
+  [
+    `kube-system|master-api-${name}||5b1d9a||Running|5b1d9a|`,
+    "openshift-sdn|sdn-x7k2p|DaemonSet|||Running|7c0e11|sdn",
+    "default|build-1-build|Build|||Succeeded|a3f2c4|build-1",
+    "default|router-1-abcde|ReplicationController|||Running|e91b07|router-1",
+    "",
+  ].join("\n");
+
+/** A file of a host, with the hash of its bytes. */
+export const fileFactsOf = (path: string, text: string): FileFacts => ({
+  path,
+  text,
+  sha256: createHash("sha256").update(text).digest("hex"),
+});
+
+/** An inventory that is one file. */
+export const inventoryOfFile = (
+  path: string,
+  text: string,
+  more: Partial<InventoryFileFacts> = {},
+): InventoryFacts => ({
+  texts: new InventoryTexts([{ ...fileFactsOf(path, text), ...more }]),
+});
+
+/** `count` masters, all well, with the pods of those `leaving`. */
+export function healthyWorld(count: number, leaving: readonly string[] = [], leader = 0): World {
+  return {
+    hosts: Object.fromEntries(
+      numbers(count).map((n) => [master(n), masterFacts(probed(masterParts(n, count, leader)))]),
+    ),
+    balancers: Object.fromEntries(
+      Object.keys(balancerAddresses).map((name) => [
+        name,
+        balancerFacts(probed(balancerParts(name, count)), "/etc/haproxy/haproxy.cfg"),
+      ]),
+    ),
+    nodes: Object.fromEntries(
+      Object.keys(nodeAddresses).map((name) => [name, nodeFacts(probed(nodeParts(name, count)))]),
+    ),
+    inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(count)),
+    cluster: clusterFacts(probed(clusterParts(count, leaving))),
+    local: { freeForArchive: 10 * 2 ** 30, keyFlaw: undefined },
+    budgets: budgetFacts(probed(budgetParts(leaving)), leaving),
+  };
+}
+
+/** Every part of `budgetProbe`: the one pod that has to move is under a budget that allows it. */
+export const budgetParts = (leaving: readonly string[]): Record<string, Given> => ({
+  budgets: ["budget|default|router|policy/v1beta1|1|2|1|2|1|<no value>|selector|deploymentconfig=router,|\nend\n", 0],
+  ...Object.fromEntries(
+    leaving.map((name): [string, Given] => [
+      `pods:${name}`,
+      [
+        "pod|default|build-1-build||openshift.io/build.name=build-1,\n" +
+          "pod|default|router-1-abcde||deploymentconfig=router,router=router,\nend\n",
+        0,
+      ],
+    ]),
+  ),
+});
+
+/** A healthy world of `count` masters and the change in which those numbered leave. */
+export function removalPlanOf(
+  count: number,
+  leaving: readonly number[],
+  acknowledge: readonly string[] = [],
+): { world: World; change: Change } {
+  const change = changeWithout(count, leaving, acknowledge);
+  return { world: healthyWorld(count, leavingHostNames(change)), change };
+}
+
+type Patch<T> = Partial<T> | ((facts: T) => Partial<T>);
+
+function patched<T extends object>(
+  group: Readonly<Record<string, T | { unreachable: string }>>,
+  name: string,
+  patch: Patch<T>,
+) {
+  const facts = group[name];
+  if (facts === undefined || "unreachable" in facts) throw new Error(`no facts of ${name} to change`);
+  return { ...group, [name]: { ...facts, ...(typeof patch === "function" ? patch(facts) : patch) } };
+}
+
+export const withMaster = (world: World, name: string, patch: Patch<MasterFacts>): World => ({
+  ...world,
+  hosts: patched<MasterFacts>(world.hosts, name, patch),
+});
+export const withBalancer = (world: World, name: string, patch: Patch<BalancerFacts>): World => ({
+  ...world,
+  balancers: patched<BalancerFacts>(world.balancers, name, patch),
+});
+export const withNode = (world: World, name: string, patch: Patch<NodeFacts>): World => ({
+  ...world,
+  nodes: patched<NodeFacts>(world.nodes, name, patch),
+});
+export const withCluster = (world: World, patch: Patch<ClusterFacts>): World => ({
+  ...world,
+  cluster: patched<ClusterFacts>({ it: world.cluster }, "it", patch)["it"] as ClusterFacts,
+});
+/** Changes what every reachable master says of etcd. */
+export const withEtcd = (world: World, patch: Patch<EtcdFacts>, only?: string): World => ({
+  ...world,
+  hosts: Object.fromEntries(
+    Object.entries(world.hosts).map(([name, facts]) => {
+      if ("unreachable" in facts || facts.etcd === undefined || (only !== undefined && only !== name))
+        return [name, facts];
+      const { etcd } = facts;
+      return [name, { ...facts, etcd: { ...etcd, ...(typeof patch === "function" ? patch(etcd) : patch) } }];
+    }),
+  ),
+});
+export const unreachable = (world: World, name: string): World => {
+  const gone = { unreachable: `${name}: Timed out while waiting for handshake` };
+  return {
+    ...world,
+    ...(name in world.hosts ? { hosts: { ...world.hosts, [name]: gone } } : {}),
+    ...(name in world.balancers ? { balancers: { ...world.balancers, [name]: gone } } : {}),
+    ...(name in world.nodes ? { nodes: { ...world.nodes, [name]: gone } } : {}),
+  };
+};
+
+/** A host that does not answer, and whose Node is no longer Ready. */
+export function poweredOff(world: World, name: string): World {
+  const { cluster } = world;
+  if (!("nodes" in cluster)) return unreachable(world, name);
+  const nodes = cluster.nodes.map((node) => (node.name === name ? { ...node, ready: false } : node));
+  return withCluster(unreachable(world, name), { nodes });
+}
+
+type FileKey = keyof MasterFacts["files"];
+/** Changes the text of a master's file. */
+export const withFile = (world: World, name: string, key: FileKey, edit: (text: string) => string): World =>
+  withMaster(world, name, (facts) => {
+    const file = facts.files[key];
+    if (file === undefined) throw new Error(`${name} has no ${key}`);
+    return { files: { ...facts.files, [key]: fileFactsOf(file.path, edit(file.text)) } };
+  });
+/** Changes the text of a load balancer's file. */
+export const withMasterConfig = (world: World, name: string, edit: (text: string) => string): World =>
+  withBalancer(world, name, ({ config }) => ({
+    config: new HaproxyConfig(
+      config.files.map((file, n) => (n === 0 ? fileFactsOf(file.path, edit(file.text)) : file)),
+    ),
+  }));
+
+/** Replaces a text that must be there. */
+export function swap(text: string, from: string, to: string): string {
+  if (!text.includes(from)) throw new Error(`"${from}" is not in the text`);
+  return text.replace(from, to);
+}
+
+function written(world: World, host: string, edit: FileReplacement): World {
+  const file = fileFactsOf(edit.before.path, edit.after);
+  if (host in world.nodes)
+    return withNode(world, host, ({ flanneld }) => ({
+      flanneldFile: file,
+      flanneld: flanneld && { ...flanneld, stale: flanneld.active },
+    }));
+  if (host in world.balancers)
+    return withBalancer(world, host, ({ config }) => ({
+      config: new HaproxyConfig(config.files.map((candidate) => (candidate.path === file.path ? file : candidate))),
+    }));
+  return withMaster(world, host, (facts) => {
+    const key = (Object.keys(facts.files) as FileKey[]).find((key) => facts.files[key]?.path === file.path);
+    if (key === undefined) throw new Error(`${host} has no ${file.path}`);
+    if (facts.files[key]?.text !== edit.before.text) throw new Error(`${host}: ${file.path} is not what was planned`);
+    return {
+      files: { ...facts.files, [key]: file },
+      ...(key === "masterConfig" && !edit.keepsTime ? { configChanged: probedAt } : {}),
+      ...(key === "flanneld"
+        ? { flanneld: facts.flanneld && { ...facts.flanneld, stale: facts.flanneld.active } }
+        : {}),
+    };
+  });
+}
+
+function rewritten(world: World, { before, after: text }: FileReplacement): World {
+  if (!isReachable(world.inventory)) throw new Error("the inventory cannot be reached");
+  const now = (file: InventoryFileFacts): InventoryFileFacts =>
+    file.path === before.path
+      ? { ...file, ...fileFactsOf(file.path, text), former: [before, ...(file.former ?? [])] }
+      : file;
+  const texts = new InventoryTexts(inventoryFiles(world.inventory).map(now));
+  return { ...world, inventory: { ...world.inventory, texts } };
+}
+
+const led = (world: World, leaderId: string): World =>
+  withEtcd(world, ({ status }) => ({ status: status && { ...status, leaderId } }));
+
+const withEtcdOff = (world: World, host: string): World =>
+  withMaster(world, host, ({ pods, disabledPods, listeners, etcdService }) => ({
+    ...(etcdService
+      ? { etcdService: { ...etcdService, active: false, enabled: false } }
+      : { pods: pods.filter((file) => file !== "etcd.yaml"), disabledPods: [...disabledPods, "etcd.yaml"] }),
+    listeners: listeners.filter(({ port }) => port !== 2379),
+    etcd: undefined,
+    etcdSeen: "nothing listens on port 2379",
+  }));
+
+/**
+ * The facts that one step of a master's retirement changes, for tests of a single planner on hand-made facts. Whole runs,
+ * and all other operations, are tested on the simulated cluster.
+ */
+export function worldAfter(world: World, step: Step): World {
+  // eslint-disable-next-line @typescript-eslint/switch-exhaustiveness-check -- the default refuses the others
+  switch (step.do) {
+    case "backup":
+    case "snapshot":
+    case "drill":
+    case "prune":
+    case "report":
+    case "destroy-credentials":
+    case "prove-cluster":
+      return world;
+    case "hand-over": {
+      const path = step.authority === "etcd" ? "/etc/etcd/ca/serial" : "/etc/origin/master/ca.serial.txt";
+      return withMaster(world, step.host, ({ authority }) => ({
+        authority: [
+          ...authority.filter((authority) => authority.path !== path),
+          authorityFactsAt(path, step.serial, { digest: step.digest }),
+        ],
+      }));
+    }
+    case "take-signer":
+      return withMaster(world, step.host, ({ signers }) => ({ signers: [...signers, step.folder] }));
+    case "edit":
+      return written(world, step.host, step.edit);
+    case "balance": {
+      const edited = step.edits.reduce((now, edit) => written(now, step.host, edit), world);
+      return withBalancer(edited, step.host, ({ config, stats }) => {
+        const servers = serverEntries(config);
+        return {
+          unloaded: false,
+          ...(stats && { stats: stats.filter((row) => servers.some((entry) => entry.server === row.server)) }),
+        };
+      });
+    }
+    case "put-back":
+      return withBalancer(world, step.host, ({ config, stats }) => ({
+        config: new HaproxyConfig(
+          config.files.map(({ path, text }) => fileFactsOf(path, text.replaceAll(" disabled #openshift-masters", ""))),
+        ),
+        ...(stats && { stats: stats.map((row) => ({ ...row, status: "UP" })) }),
+      }));
+    case "cordon":
+      return withCluster(world, ({ nodes }) => ({
+        nodes: nodes.map((node) => (node.name === step.node ? { ...node, unschedulable: true } : node)),
+      }));
+    case "delete-finished":
+      return withCluster(world, ({ pods }) => ({
+        pods: {
+          ...pods,
+          [step.node]: (pods[step.node] ?? []).filter(({ uid }) => !step.pods.some((pod) => pod.uid === uid)),
+        },
+      }));
+    case "drain":
+      return withCluster(world, ({ pods }) => ({
+        pods: {
+          ...pods,
+          [step.node]: (pods[step.node] ?? []).filter((pod) => pod.mirror || pod.owner === "DaemonSet"),
+        },
+      }));
+    case "disable-manifest": {
+      const off = withMaster(world, step.host, (facts) => ({
+        pods: facts.pods.filter((file) => file !== step.manifest),
+        disabledPods: [...facts.disabledPods, step.manifest],
+        listeners: facts.listeners.filter(({ port }) => port !== step.port),
+        ...(step.port === 8443 ? { readiness: { ready: false, asked: "/readyz", seen: "HTTP no answer" } } : {}),
+        ...(step.port === 2379 ? { etcd: undefined, etcdSeen: "nothing listens on port 2379" } : {}),
+      }));
+      const gone = Object.keys(world.hosts).indexOf(step.host);
+      return step.port === 8443
+        ? withCluster(off, ({ endpoints }) => ({
+            endpoints: {
+              ...endpoints,
+              addresses: endpoints.addresses.filter((address) => address !== masterAddress(gone)),
+            },
+          }))
+        : off;
+    }
+    case "move-leader":
+      return led(world, step.to);
+    case "stop-leader":
+      return led(withEtcdOff(world, step.host), etcdMemberIds.find((id) => id !== step.member) ?? "");
+    case "stop-etcd-service":
+      return withEtcdOff(world, step.host);
+    case "set-aside-data":
+      return withMaster(world, step.host, { etcdData: false });
+    case "remove-member":
+      return withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== step.member) }));
+    case "restart-master":
+      return withMaster(world, step.host, ({ listeners }) => ({
+        listeners: listeners.map((listener) =>
+          listener.port === 8443 || listener.port === 443 ? { ...listener, since: probedAt + 60 } : listener,
+        ),
+      }));
+    case "restart-flannel": {
+      const fresh = (service: MasterFacts["flanneld"]) => ({ flanneld: service && { ...service, stale: false } });
+      return step.host in world.nodes
+        ? withNode(world, step.host, ({ flanneld }) => fresh(flanneld))
+        : withMaster(world, step.host, ({ flanneld }) => fresh(flanneld));
+    }
+    case "await-endpoints":
+      return withCluster(world, ({ endpoints }) => ({ endpoints: { ...endpoints, addresses: step.addresses } }));
+    case "stop-node-service":
+      return withMaster(world, step.host, (facts) => {
+        const key = step.unit === "flanneld" ? "flanneld" : "nodeService";
+        return { [key]: facts[key] && { ...facts[key], active: false, enabled: false } };
+      });
+    case "delete-node":
+      return withCluster(world, ({ nodes }) => ({ nodes: nodes.filter((node) => node.name !== step.node) }));
+    case "restore-host-vars":
+    case "commit-inventory":
+      return world;
+    case "move-host-vars": {
+      const { inventory } = world;
+      const left = isReachable(inventory)
+        ? (inventory.hostVars ?? []).filter((path) => !step.paths.includes(path))
+        : [];
+      return { ...world, inventory: { ...inventory, hostVars: left } };
+    }
+    case "edit-inventory":
+      return rewritten(world, step.edit);
+    default:
+      throw new Error(`${step.do} is not a step of a master's retirement`);
+  }
+}
